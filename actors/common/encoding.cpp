@@ -18,6 +18,9 @@ constexpr std::uint8_t has_key = 0x40;
 /// The entry has a steady time.
 constexpr std::uint8_t has_steady_time = 0x20;
 
+/// The origin has a fingerprint. Leaders only set one once the cluster has format 3.
+constexpr std::uint8_t has_fingerprint = 0x10;
+
 constexpr std::size_t varint_bytes_max = 10;
 
 } // namespace
@@ -48,9 +51,11 @@ void byte_writer::put(const entry& x) {
   auto kind = static_cast<std::uint8_t>(x.kind);
   auto steady = static_cast<std::uint64_t>(x.steady_time.count());
   put_byte(kind | (x.origin.client ? has_origin : 0) | (x.key_hash != any_key ? has_key : 0)
-           | (steady != 0 ? has_steady_time : 0));
+           | (steady != 0 ? has_steady_time : 0) | (x.origin.fingerprint != 0 ? has_fingerprint : 0));
   if (x.origin.client)
     (*this)(x.origin.client, x.origin.sequence);
+  if (x.origin.fingerprint != 0)
+    put_varint(x.origin.fingerprint);
   if (x.key_hash != any_key)
     put_varint(x.key_hash);
   if (steady != 0)
@@ -119,11 +124,15 @@ entry byte_reader::get_entry() {
   entry into;
   (*this)(into.index, into.term, into.time);
   auto flagged_kind = get_byte();
-  into.kind = static_cast<entry_kind>(flagged_kind & ~(has_origin | has_key | has_steady_time));
+  into.kind = static_cast<entry_kind>(flagged_kind & ~(has_origin | has_key | has_steady_time | has_fingerprint));
   if ((flagged_kind & has_origin) != 0) {
     (*this)(into.origin.client, into.origin.sequence);
     if (!into.origin.client)
       fail(); // each entry has only one valid encoding
+  }
+  if ((flagged_kind & has_fingerprint) != 0) {
+    number(into.origin.fingerprint, UINT32_MAX);
+    require(into.origin.client && into.origin.fingerprint != 0);
   }
   if ((flagged_kind & has_key) != 0)
     number(into.key_hash, key_hash_max);

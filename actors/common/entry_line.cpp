@@ -49,6 +49,8 @@ std::string to_line(const entry& from) {
     result["client"] = to_string(from.origin.client);
     result["sequence"] = from.origin.sequence;
   }
+  if (from.origin.fingerprint != 0)
+    result["fingerprint"] = from.origin.fingerprint;
   if (from.key_hash != any_key)
     result["key_hash"] = from.key_hash;
   if (from.steady_time.count() != 0)
@@ -91,6 +93,10 @@ failure_or<entry> parse_entry_line(std::string_view line) {
     result.type = from.contains("type") ? from["type"].get<std::string>() : base64_field(from, "type_base64");
     result.payload = bytes{base64_field(from, "payload_base64")};
     result.origin = {client_id{number_field(from, "client")}, number_field(from, "sequence")};
+    auto fingerprint = number_field(from, "fingerprint");
+    if (fingerprint > UINT32_MAX || (fingerprint != 0 && !result.origin.client))
+      return invalid_argument("the fingerprint of the entry must have 32 bits and belong to a client");
+    result.origin.fingerprint = static_cast<std::uint32_t>(fingerprint);
     auto key_hash = from.contains("key_hash") ? number_field(from, "key_hash") : any_key;
     if (from.contains("key_hash") && key_hash > key_hash_max)
       return invalid_argument("the key hash of the entry is above " + std::to_string(key_hash_max));

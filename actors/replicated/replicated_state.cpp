@@ -25,6 +25,8 @@ entry_outcome rejection(const entry& committed, const session_table::lookup_resu
               {},
               0,
               committed.kind == entry_kind::command ? std::optional{committed.origin} : std::nullopt};
+    case session_table::request_state::reused:
+      return {status::invalid_argument, {}, {}, reused_sequence_error(committed.origin.sequence, known.first.index)};
     case session_table::request_state::table_full:
       return {
         status::proposal_queue_full,
@@ -59,6 +61,14 @@ result_table::is_needed needed_by(const session_table& sessions, const ticket_ta
 
 } // namespace
 
+std::string reused_sequence_error(std::uint64_t sequence, log_index first) {
+  return "this client has already used sequence " + std::to_string(sequence)
+         + " for a different proposal, which is "
+           "committed at index "
+         + to_string(first)
+         + ". Give each new proposal a higher sequence, and retry with the same type, key and payloads";
+}
+
 void replicated_state::advance_time(const entry& committed) noexcept {
   log_time_ms_ = std::max(log_time_ms_, committed.time.milliseconds());
   sessions_.advance(committed.steady_time);
@@ -78,6 +88,7 @@ replicated_state::effect replicated_state::commit(entry committed) {
   index_ = committed.index;
   advance_time(committed);
   auto known = committed.origin.client ? std::optional{sessions_.commit(committed, log_time_ms_)} : std::nullopt;
+  committed.origin.fingerprint = 0; // only the session stores it
   auto is_fresh = !known || known->what == session_table::request_state::fresh;
   auto result = is_fresh ? commit_by_entry_kind(std::move(committed))
                          : effect{{}, rejection(committed, *known, sessions_.first_sequence(log_time_ms_))};

@@ -35,6 +35,9 @@ struct entry_outcome {
   std::optional<entry_origin> result_of = {};
 };
 
+/// Explains `request_state::reused`. `first` is the index of the proposal that has the sequence number.
+std::string reused_sequence_error(std::uint64_t sequence, log_index first);
+
 class replicated_state {
 public:
   /// Creates a blank state at `index`, for an empty log or one that began with an application snapshot. `initial`

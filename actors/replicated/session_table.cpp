@@ -18,8 +18,13 @@ session_table::lookup_result session_table::look_up(const entry_origin& origin, 
   const auto* known = find(origin.client);
   if (known == nullptr)
     return {check_new_session(origin.sequence, milliseconds), {}};
-  if (auto done = known->results.find(origin.sequence); done != known->results.end())
-    return {request_state::done, done->second};
+  if (auto done = known->results.find(origin.sequence); done != known->results.end()) {
+    const auto& first = done->second;
+    auto is_comparable = first.fingerprint != 0 && origin.fingerprint != 0;
+    if (is_comparable && first.fingerprint != origin.fingerprint)
+      return {request_state::reused, first};
+    return {request_state::done, first};
+  }
   // If its result could not be stored, only the first entry of the proposal would be applied.
   auto is_too_old = origin.sequence <= known->evicted_up_to
                     || (known->results.size() == results_max && origin.sequence < known->results.begin()->first);
@@ -42,7 +47,7 @@ session_table::request_state session_table::check_new_session(std::uint64_t sequ
 }
 
 session_table::lookup_result session_table::commit(const entry& committed, std::uint64_t milliseconds) {
-  const auto& [client, sequence] = committed.origin;
+  const auto& [client, sequence, fingerprint] = committed.origin;
   advance(committed.steady_time);
   auto known = look_up(committed.origin, milliseconds);
   auto is_same_proposal = known.what == request_state::done && known.first.ticket == committed.time;
@@ -63,7 +68,7 @@ session_table::lookup_result session_table::commit(const entry& committed, std::
   highest_sequence_ = std::max(highest_sequence_, sequence);
   if (mine.results.size() == results_max && !is_same_proposal)
     mine.evict_oldest(); // first, so that the array does not grow
-  mine.results[sequence] = {committed.time, committed.index};
+  mine.results[sequence] = {committed.time, committed.index, fingerprint};
   if (is_first_result) {
     add_to_indexes(client, mine);
     evict(limits_.with_results, client);

@@ -54,6 +54,7 @@ public:
   enum class request_state : std::uint8_t {
     fresh,      ///< Not applied yet, and allowed.
     done,       ///< A duplicate: an earlier entry has applied it.
+    reused,     ///< An earlier entry has applied different content under this sequence number.
     expired,    ///< Unknown: the session does not exist, or has dropped the result.
     table_full, ///< Would open a counter-based session, but the limit is reached.
   };
@@ -61,11 +62,13 @@ public:
   /// Result of a request's proposal.
   struct result {
     hlc_timestamp ticket;
-    log_index index; ///< Index of its last entry.
+    log_index index;               ///< Index of its last entry.
+    std::uint32_t fingerprint = 0; ///< See `entry_origin::fingerprint`.
 
     template <class Codec>
     friend void fields(Codec& codec, result& found) {
       codec(found.ticket, found.index);
+      codec.since(3, found.fingerprint);
     }
 
     friend bool operator==(const result&, const result&) = default;

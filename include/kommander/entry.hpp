@@ -30,6 +30,9 @@ constexpr bool is_valid(entry_kind x) noexcept {
 struct entry_origin {
   client_id client;           ///< Session id, or 0 for no session.
   std::uint64_t sequence = 0; ///< Sequence number within the session, at least 1.
+  /// Hash of the proposal's content, which tells a retry from a reused sequence number. It is 0 before format 3, and in
+  /// the entries that state machines and feeds receive.
+  std::uint32_t fingerprint = 0;
 
   friend bool operator==(const entry_origin&, const entry_origin&) = default;
 };
@@ -58,7 +61,7 @@ struct entry {
   /// Returns the size charged against byte limits: the content plus a fixed overhead.
   [[nodiscard]] std::size_t weight() const noexcept {
     return payload.size() + type.size() + (origin.client ? 68 : 48) + (key_hash != any_key ? 5 : 0)
-           + (steady_time.count() != 0 ? 9 : 0);
+           + (steady_time.count() != 0 ? 9 : 0) + (origin.fingerprint != 0 ? 5 : 0);
   }
 };
 

@@ -240,6 +240,33 @@ CAF_TEST(a retried request is applied once and gets the first result) {
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a", "b"}));
 }
 
+CAF_TEST(a different proposal under a used sequence number fails) {
+  started cluster;
+  cluster.scheduler.run_for(5s); // the members agree on the format
+  auto original = once(1, "a");
+  original.payloads = {bytes{"a"}, bytes{"b"}};
+  std::vector<propose> others(6, original);
+  others[0].payloads = {bytes{"a"}, bytes{"c"}};
+  others[1].payloads = {bytes{"b"}, bytes{"a"}};
+  others[2].payloads = "ab";
+  others[3].type = "other";
+  others[4].key = "other";
+  others[5].auto_commit = false;
+  auto leader = cluster.node(cluster.leader_of(p));
+  auto first = cluster.ask<propose_result>(leader, original);
+  auto concurrent = cluster.ask<propose_result>(leader, others[0]);
+  CAF_CHECK_EQUAL(cluster.await(concurrent).code, status::invalid_argument);
+  auto index = cluster.await(first).index;
+  cluster.restart_all();
+  for (const auto& other : others) {
+    auto result = cluster.at_leader(other);
+    CAF_CHECK_EQUAL(result.code, status::invalid_argument);
+    CAF_CHECK(result.reason.find("committed at index " + to_string(index)) != std::string::npos);
+  }
+  CAF_CHECK(cluster.at_leader(original).index == index);
+  CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a", "b"}));
+}
+
 CAF_TEST(concurrent duplicates are applied once) {
   started cluster;
   auto leader = cluster.node(cluster.leader_of(p));

@@ -7,8 +7,8 @@
 ///   checksum := XXH3-64 of the body, 8 bytes, little-endian
 ///
 ///   tag   meaning                  key                    content
-///   'e'   entry                    'e' partition index    entry: index, term, time, kind, [origin,] [key hash,]
-///                                                         [steady time,] type, payload
+///   'e'   entry                    'e' partition index    entry: index, term, time, kind, [origin,] [fingerprint,]
+///                                                         [key hash,] [steady time,] type, payload
 ///   's'   term and vote            's' partition          current_term, voted_for (varints), 1: incomplete + 2: unconfirmed
 ///   'c'   commit hint              'c' partition          index (varint)
 ///   'b'   compaction boundary      'b' partition          index, term (varints)

@@ -42,8 +42,11 @@ hash_range common_keys(hash_range x, hash_range y) {
 
 /// Returns the entry that the state machine sees for a command or decision. Unset: the decision has no content.
 std::optional<entry> delivered_for(const entry& logged) {
-  if (logged.kind == entry_kind::command)
-    return logged;
+  if (logged.kind == entry_kind::command) {
+    auto delivered = logged;
+    delivered.origin.fingerprint = 0; // the reader may be a program of an older release
+    return delivered;
+  }
   auto decision = decode_decision(logged.payload);
   if (!decision || !decision->has_content)
     return std::nullopt;

@@ -31,6 +31,18 @@ bool closes_session(const propose& request) {
   return request.payloads.empty() && request.client && request.type == close_session_type;
 }
 
+/// Never 0. Stored sessions depend on this function, so it must never change.
+std::uint32_t fingerprint_of(const propose& request) {
+  constexpr std::uint64_t multiplier = 0x9e37'79b9'7f4a'7c15; // odd, so that a multiplication loses nothing
+  auto hash = hash64(request.type);
+  auto mix = [&hash](std::uint64_t value) { hash = (hash ^ (hash >> 32) ^ value) * multiplier; };
+  mix(request.key.hash());
+  mix(request.auto_commit ? 1 : 0);
+  for (const auto& payload : request.payloads)
+    mix(hash64(payload.view()));
+  return std::max(static_cast<std::uint32_t>(hash >> 32), std::uint32_t{1});
+}
+
 /// A manual proposal never qualifies: it takes space until its decision, which may not come.
 bool may_use_reserve(const propose& request, const reserve_filter& filter) try {
   return request.auto_commit && filter
@@ -81,7 +93,8 @@ void proposal_admission::handle(propose& request, responder<propose_result> repl
 
 void proposal_admission::admit(propose& request, responder<propose_result> reply_to, bool may_reject) {
   auto cost = cost_of(request);
-  if (auto early = early_result(request, may_reject)) {
+  auto origin = origin_of(request);
+  if (auto early = early_result(request, origin, may_reject)) {
     decline(cost);
     wake_if_disk_full();
     counters_.count_proposal(early->code, cost.entries);
@@ -99,12 +112,11 @@ void proposal_admission::admit(propose& request, responder<propose_result> reply
   std::vector<proposed_entry> entries;
   entries.reserve(request.payloads.size());
   if (closes_session(request))
-    entries.push_back({ticket, entry_kind::noop, request.type, {}, {request.client, request.sequence}});
+    entries.push_back({ticket, entry_kind::noop, request.type, {}, origin});
   for (auto& payload : request.payloads) {
     auto content =
       request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key.hash(), request.owner);
-    entries.push_back(
-      {ticket, kind, request.type, std::move(content), {request.client, request.sequence}, request.key.hash()});
+    entries.push_back({ticket, kind, request.type, std::move(content), origin, request.key.hash()});
   }
   append(std::move(entries), pending_replies::proposer{std::move(reply_to)}, cost);
 }
@@ -219,6 +231,15 @@ void proposal_admission::handle(const checkpoint&, responder<propose_result> rep
 void proposal_admission::append(std::vector<proposed_entry> entries, pending_replies::caller reply_to,
                                 queue_cost cost) {
   replica_.propose({replies_.add(std::move(reply_to), cost), std::move(entries)});
+}
+
+entry_origin proposal_admission::origin_of(const propose& request) const {
+  entry_origin origin{request.client, request.sequence};
+  if (!request.client)
+    return origin;
+  if (auto map = replica_.links.map(); map && map->format >= 3)
+    origin.fingerprint = fingerprint_of(request);
+  return origin;
 }
 
 hlc_timestamp proposal_admission::issue_ticket() const {
@@ -376,7 +397,8 @@ void proposal_admission::raise_version() {
 // -- rejections -------------------------------------------------------------------------------------------------------
 
 /// Returns a rejection, or the result of an earlier attempt. Empty: the core must decide.
-std::optional<propose_result> proposal_admission::early_result(const propose& request, bool may_reject) const {
+std::optional<propose_result> proposal_admission::early_result(const propose& request, const entry_origin& origin,
+                                                               bool may_reject) const {
   if (auto error = validate_content(request))
     return error;
   if (auto error = machine_.check_leading())
@@ -385,8 +407,9 @@ std::optional<propose_result> proposal_admission::early_result(const propose& re
   if (!replica_.id && !state.map().map().version && machine_.handles.version > 1)
     return rejection(status::restore_in_progress,
                      "the new cluster has no version of the state machine yet; retry the request");
-  entry_origin origin{request.client, request.sequence};
   auto known = request.client ? state.sessions().look_up(origin, state.milliseconds()) : session_table::lookup_result{};
+  if (known.what == session_table::request_state::reused)
+    return rejection(status::invalid_argument, reused_sequence_error(origin.sequence, known.first.index));
   if (known.what == session_table::request_state::done && is_applied(known.first.index))
     return duplicate_result(known.first.ticket, known.first.index,
                             request.auto_commit ? std::optional{origin} : std::nullopt);

@@ -79,8 +79,10 @@ private:
   [[nodiscard]] std::chrono::milliseconds time_left(std::uint64_t deadline) const;
   [[nodiscard]] std::chrono::milliseconds wait_for(const hlc_timestamp& not_before) const;
   [[nodiscard]] std::optional<failure> check_not_before(const hlc_timestamp& time) const;
+  [[nodiscard]] entry_origin origin_of(const propose& request) const;
   [[nodiscard]] hlc_timestamp issue_ticket() const;
-  [[nodiscard]] std::optional<propose_result> early_result(const propose& request, bool may_reject) const;
+  [[nodiscard]] std::optional<propose_result> early_result(const propose& request, const entry_origin& origin,
+                                                           bool may_reject) const;
   [[nodiscard]] std::optional<propose_result> early_result(const commit_proposal& request, verdict decision) const;
   [[nodiscard]] propose_result duplicate_result(const hlc_timestamp& ticket, log_index index,
                                                 std::optional<entry_origin> result_of) const;

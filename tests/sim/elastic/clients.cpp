@@ -141,7 +141,7 @@ void elastic_clients::send(client& x, std::uint64_t tick) {
   auto request = elastic_request{partition, ++last_attempt_, op.is_read, op.what, {}, {}};
   request.what.expected_generation = to->current.value();
   if (op.has_session)
-    request.origin = {x.session, x.sequence};
+    request.origin = {x.session, x.sequence, static_cast<std::uint32_t>(x.operation)};
   attempts_[request.attempt] = x.operation;
   auto leader = view_.leader(partition);
   auto node = leader && !random_.chance(0.1) ? leader : raft_id{random_.between(1, plan_.nodes)};

@@ -57,7 +57,7 @@ CAF_TEST(each kind of entry survives its line) {
                static_cast<entry_kind>(kind),
                "Order",
                bytes{std::string{"\0\n\xff", 3}},
-               {client_id{~std::uint64_t{0}}, 9}};
+               {client_id{~std::uint64_t{0}}, 9, kind % 2 == 0 ? UINT32_MAX : 0}};
     next.steady_time = kind == 0 ? steady_time_max : time_span{kind - 1};
     auto line = to_line(next);
     CAF_REQUIRE(line.ends_with("}\n"));

@@ -650,3 +650,21 @@ CAF_TEST(an undecided ticket does not keep the buffer of its neighbours alive) {
   CAF_CHECK(kept == text("p"));
   CAF_CHECK(kept.data() != buffer.data() + own.size() - 1);
 }
+
+CAF_TEST(a fingerprint survives a snapshot and is compared only with another one) {
+  story x;
+  auto commit = [&](std::uint64_t sequence, std::uint32_t fingerprint) {
+    return x.commit({{{}, {}, {}, entry_kind::command, "t", text("x"), {client_id{7}, sequence, fingerprint}}});
+  };
+  commit(1, 0);
+  CAF_CHECK(x.state.encode().view().front() < 3); // the previous release can still read it
+  CAF_CHECK_EQUAL(commit(2, 11).deliver.value().origin.fingerprint, 0u);
+  auto restored = replicated_state::decode(x.state.encode()).value();
+  CAF_CHECK(restored.sessions() == x.state.sessions());
+  x.state = restored;
+  CAF_CHECK(commit(2, 12).outcome.value().code == status::invalid_argument);
+  CAF_CHECK(commit(2, 11).outcome.value().code == status::success);
+  CAF_CHECK(commit(2, 0).outcome.value().code == status::success);
+  CAF_CHECK(commit(1, 12).outcome.value().code == status::success);
+  CAF_CHECK_EQUAL(x.delivered.size(), 2u);
+}

@@ -293,6 +293,7 @@ private:
     switch (mine.sessions.commit(e, log_time()).what) {
       case session_table::request_state::fresh: CAF_REQUIRE_EQUAL(++applied_[x.request], 1u); break;
       case session_table::request_state::done: CAF_REQUIRE_EQUAL(applied_[x.request], 1u); break;
+      case session_table::request_state::reused: CAF_FAIL("the client has reused a sequence number");
       case session_table::request_state::expired:
         prevented_ += applied_[x.request];
         return {status::session_expired, mine.leader, {}, mine.sessions.first_sequence(log_time())};

@@ -274,7 +274,7 @@ CAF_TEST(an entry of unknown kind or with a type longer than 255 bytes is malfor
 
 CAF_TEST(an entry keeps a type of each allowed length) {
   auto e = example_entry();
-  e.origin = {client_id{UINT64_MAX}, UINT64_MAX};
+  e.origin = {client_id{UINT64_MAX}, UINT64_MAX, UINT32_MAX};
   for (e.type = {}; e.type.size() <= 255; e.type = e.type + static_cast<char>('a' + e.type.size() % 26)) {
     auto stored = bytes{encoded([&](auto& out) { record::encode(out, home, e); })};
     entry found;
