@@ -7,7 +7,7 @@
 ///     session must be above the floor. Clients derive sequences from a clock only to make that likely.
 ///
 /// A *counter-based* session starts at 1, so no floor can protect it. Such sessions last an hour, and their count is
-/// limited.
+/// limited. Only leaders of 0.10 and earlier open them, but every replica must apply their entries alike.
 #pragma once
 
 #include <algorithm>

@@ -95,12 +95,9 @@ public:
 ///
 /// Set `client` and `sequence` for deduplication. The proposal can then be retried on any leader: it is applied once,
 /// and every attempt returns the original position and result. Each new proposal needs a higher `sequence`. The last 64
-/// responses are cached; older retries fail with `session_expired`. The first sequence number selects the kind of
-/// session (include/reference/sessions.md):
-///  - The current time in microseconds since 1970 starts a *time-based* session. These are unlimited in number and never
-///    apply a request twice. A wrong clock only causes `session_expired`, with a usable number in `first_sequence`.
-///  - 1 starts a *counter-based* session, which expires after an idle hour of steady time. A retry of request
-///    1 after that hour is applied again. Beyond `counted_sessions_max`, new ones fail with `proposal_queue_full`.
+/// responses are cached; older retries fail with `session_expired`. A different proposal under a used number fails with
+/// `invalid_argument`. Start `sequence` at the current time in microseconds since 1970. A wrong clock or a small number
+/// only causes `session_expired`, with a usable number in `first_sequence`. See include/reference/sessions.md.
 ///
 /// Sessions move with their keys, so each pair of `client` and `sequence` must be unique across the cluster. Use a
 /// different `client` per partition, and keep counting after a split or merge.
@@ -114,7 +111,7 @@ struct propose {
   generation expected_generation = {}; ///< If set and not current, fails with `partition_moved`.
   request_key key = {};                ///< Key that the entries change.
   client_id client = {};               ///< Session id. With 0, a retry may be applied twice.
-  std::uint64_t sequence = 0;          ///< Sequence number within the session, at least 1.
+  std::uint64_t sequence = 0;          ///< Sequence number within the session; see above.
   /// Rolls back an undecided manual proposal after this time; 0 never does.
   std::chrono::milliseconds decide_within{0};
   bool forward = true;                  ///< If false, only this node may respond.
@@ -153,7 +150,7 @@ struct propose_result {
   std::chrono::milliseconds retry_after{0}; ///< With `proposal_queue_full`, the minimum backoff; 0 if unknown.
 };
 
-/// Limit on a partition's counter-based sessions that were active within the last hour.
+/// Limit on a partition's active counter-based sessions, which only 0.10 and earlier open.
 inline constexpr std::size_t counted_sessions_max = 16'384;
 
 /// Hard limit on a proposal's size in bytes. It is independent of settings, so every node can receive every entry.

@@ -6,6 +6,7 @@
 #include "actors/common/times.hpp"
 #include "kommander/encoding.hpp"
 #include "tests/cluster/test.hpp"
+#include "tests/support/sequences.hpp"
 
 #define CAF_SUITE cluster_clocks
 #include <caf/test/unit_test.hpp>
@@ -56,7 +57,7 @@ struct clocked_cluster : virtual_cluster {
   propose_result once(std::uint64_t client, std::uint64_t sequence) {
     kommander::propose x{p, "once", bytes::copy("x")};
     x.client = client_id{client};
-    x.sequence = sequence;
+    x.sequence = kommander::test::sequence_of(sequence);
     return await(ask<propose_result>(node(leader_of(p)), x));
   }
 
@@ -246,7 +247,7 @@ CAF_TEST(timeouts hold when the log clock is a year ahead of all wall clocks) {
   cluster.scheduler.run_for(1h);
   CAF_CHECK_EQUAL(cluster.open_tickets(), 1u); // the limit of ten minutes has passed too
   CAF_CHECK(cluster.once(8, 1).code == status::success);
-  CAF_CHECK(cluster.once(7, 2).code == status::session_expired); // the normal limit of one hour
+  CAF_CHECK(cluster.once(7, 1).code == status::session_expired); // the normal limit of one hour
   cluster.check_replicas();
 }
 

@@ -3,6 +3,7 @@
 
 #include "kommander/client.hpp"
 #include "tests/support/cluster/word_list.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -86,15 +87,20 @@ CAF_TEST(a node that has retried a request does not hide that its first attempt 
   x.network->lose([=](const raft_message& message) {
     return message.to == raft_id{asker} && std::holds_alternative<node_response>(message.body);
   });
-  propose once{.partition = p, .type = "a", .payloads = "x", .key = "a", .client = client_id{7}, .sequence = 1};
+  propose once{.partition = p,
+               .type = "a",
+               .payloads = "x",
+               .key = "a",
+               .client = client_id{7},
+               .sequence = kommander::test::sequence_of(1)};
   auto response = x.ask<propose_result>(x.node(asker), once);
   x.wait_until([&] { return words_at(x, leader) == "x "; }, "the word is applied");
-  CAF_CHECK_EQUAL(x.respond(leader, close_session(p, client_id{7}, 2)).reason, "");
+  CAF_CHECK_EQUAL(x.respond(leader, close_session(p, client_id{7}, kommander::test::sequence_of(2))).reason, "");
   x.lose<>();
   CAF_CHECK(x.await(response).code == status::replication_failed);
   auto again = x.respond(asker, once);
   CAF_CHECK(again.code == status::session_expired);
-  CAF_CHECK_EQUAL(status_at(x, leader).counted_sessions, 1u);
+  CAF_CHECK_EQUAL(status_at(x, leader).sessions, 0u);
   once.client = client_id{8};
   once.sequence = again.first_sequence;
   CAF_CHECK_EQUAL(x.respond(asker, once).reason, "");

@@ -11,6 +11,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/support/cluster/member_steps.hpp"
+#include "tests/support/sequences.hpp"
 
 using namespace cluster_test;
 using namespace kommander;
@@ -60,8 +61,11 @@ struct test_feed {
 };
 
 propose word(const std::string& key, const std::string& text, std::uint64_t client = 0) {
-  return {
-    .type = "put", .payloads = key + "=" + text, .key = key, .client = client_id{client}, .sequence = client != 0};
+  return {.type = "put",
+          .payloads = key + "=" + text,
+          .key = key,
+          .client = client_id{client},
+          .sequence = client != 0 ? kommander::test::sequence_of(1) : 0};
 }
 
 propose manual(propose request) {

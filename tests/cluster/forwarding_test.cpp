@@ -3,6 +3,7 @@
 
 #include "kommander/testing/memory_wal_faults.hpp"
 #include "tests/support/cluster/word_list.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <map>
 
@@ -249,7 +250,7 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
       plain["p" + word] = x.ask<propose_result>(to, add_word("words", "p" + word));
       auto safe = add_word("words", "s" + word);
       safe.client = client_id{1000 + i};
-      safe.sequence = 1;
+      safe.sequence = kommander::test::sequence_of(1);
       retried["s" + word] = x.ask<propose_result>(to, safe);
       x.scheduler.run_for(20ms);
     }
@@ -319,7 +320,11 @@ CAF_TEST(the reason for a rejection reaches each attempt and each kind of propos
   const std::string reason = "the word is forbidden";
   CAF_CHECK(fails_with(x.call(1, add_word("a", {bytes{"forbidden"}, bytes{"x"}})), status::rejected, reason));
   auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false, .key = ""})->ticket;
-  propose once{.partition = p, .payloads = "forbidden", .key = "", .client = client_id{7}, .sequence = 1};
+  propose once{.partition = p,
+               .payloads = "forbidden",
+               .key = "",
+               .client = client_id{7},
+               .sequence = kommander::test::sequence_of(1)};
   for (auto attempt = 0; attempt < 3; ++attempt) {
     if (attempt == 2)
       x.crash(x.leader_of(p));
@@ -572,7 +577,7 @@ CAF_TEST(a proposal that throws is not a success and its retry names the removal
   auto follower = x.leader_of(p) == 1 ? 2u : 1u;
   auto request = add_word("a", "poison");
   request.client = client_id{7};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   auto first = x.respond(follower, request);
   CAF_CHECK_EQUAL(first.code, status::pending);
   x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");

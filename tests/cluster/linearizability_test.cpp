@@ -8,6 +8,7 @@
 #include "tests/cluster/test.hpp"
 #include "tests/support/linearizability/checker.hpp"
 #include "tests/support/seeds.hpp"
+#include "tests/support/sequences.hpp"
 
 using namespace cluster_test;
 namespace lin = linearizability;
@@ -98,7 +99,7 @@ private:
     propose what{p, "test", bytes{lin::payload_of(x)}};
     what.forward = false; // the node that responds must have applied it
     what.client = client_id{x.value};
-    what.sequence = 1;
+    what.sequence = kommander::test::sequence_of(1);
     return cluster_.ask<propose_result>(cluster_.node(node), std::move(what));
   }
 

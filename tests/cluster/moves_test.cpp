@@ -1,5 +1,6 @@
 // Partitions that are created, split, merged and removed while clients write.
 #include "tests/support/cluster/keyed_cluster.hpp"
+#include "tests/support/sequences.hpp"
 
 #define CAF_SUITE cluster_moves
 #include <caf/test/unit_test.hpp>
@@ -118,7 +119,7 @@ CAF_TEST(a request applied before a split is deduplicated after it) {
   propose request{p1, "put", bytes::copy(key + "=once")};
   request.key = key;
   request.client = client_id{77};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   auto first = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
   CAF_REQUIRE(first.code == status::success);
   CAF_REQUIRE(x.change_and_await(split_partition(p1)).code == status::success);

@@ -4,6 +4,7 @@
 #include "net/security/ownership.hpp"
 #include "tests/support/cluster/keyed_cluster.hpp"
 #include "tests/support/cluster/word_list.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -30,7 +31,7 @@ propose undecided_word(const std::string& key, const std::string& word) {
 propose word_in_session(const std::string& word) {
   auto request = add_word("a", word);
   request.client = client_id{7};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   return request;
 }
 
@@ -84,11 +85,13 @@ CAF_TEST(two credentials with the same numbers have separate sessions) {
   stolen.client = sent_by(owner_shop, word_in_session("shop")).client;
   CAF_CHECK(x.respond(2, sent_by(owner_rival, stolen)).index > first.index);
   for (auto id : {client_id{7}, stolen.client})
-    CAF_CHECK(x.respond(3, sent_by(owner_rival, close_session(x.p, id, 2))).code == status::success);
+    CAF_CHECK(x.respond(3, sent_by(owner_rival, close_session(x.p, id, kommander::test::sequence_of(2)))).code
+              == status::success);
   x.crash(x.leader_of(x.p));
   CAF_CHECK(x.at_leader(sent_by(owner_shop, word_in_session("shop"))).index == first.index);
   CAF_CHECK_EQUAL(owned_words(x), "shop rival thief ");
-  CAF_CHECK(x.at_leader(sent_by(owner_shop, close_session(x.p, client_id{7}, 2))).code == status::success);
+  CAF_CHECK(x.at_leader(sent_by(owner_shop, close_session(x.p, client_id{7}, kommander::test::sequence_of(2)))).code
+            == status::success);
   CAF_CHECK(x.at_leader(sent_by(owner_shop, word_in_session("shop"))).code == status::session_expired);
 }
 

@@ -1,5 +1,6 @@
 // Proposals of all kinds through real nodes: manual ones, batches, retries, checkpoints.
 #include "tests/support/cluster/virtual_cluster.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <algorithm>
 #include <random>
@@ -27,7 +28,7 @@ propose manual(std::vector<bytes> payloads) {
 propose once(std::uint64_t sequence, std::string payload) {
   propose x{p, "once", bytes{std::move(payload)}};
   x.client = client;
-  x.sequence = sequence;
+  x.sequence = kommander::test::sequence_of(sequence);
   return x;
 }
 
@@ -311,7 +312,8 @@ CAF_TEST(a duplicate gets no response before the original is applied) {
 CAF_TEST(a batch in a session is limited to the number of remembered results) {
   started cluster;
   for (std::size_t entries : {64, 65}) {
-    propose_batch batch{p, {entries, {"t", bytes{std::string{"x"}}, true, {}}}, client_id{entries}, 1, 0ms};
+    propose_batch batch{
+      p, {entries, {"t", bytes{std::string{"x"}}, true, {}}}, client_id{entries}, kommander::test::sequence_of(1), 0ms};
     auto response = cluster.ask<propose_batch_result>(cluster.node(cluster.leader_of(p)), batch);
     auto expected = entries == 64 ? status::success : status::invalid_argument;
     for (const auto& x : cluster.await(response).results)
@@ -332,10 +334,26 @@ CAF_TEST(a retried manual proposal has one ticket) {
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a"}));
 }
 
+CAF_TEST(a session cannot begin with sequence one and its retry is not applied after an hour) {
+  started cluster;
+  auto request = once(1, "a");
+  request.sequence = 1;
+  auto rejected = cluster.at_leader(request);
+  CAF_REQUIRE_EQUAL(rejected.code, status::session_expired);
+  request.sequence = rejected.first_sequence;
+  CAF_CHECK_EQUAL(cluster.at_leader(request).code, status::success);
+  cluster.scheduler.run_for(61min);
+  CAF_CHECK_EQUAL(cluster.at_leader(close_session(p, client_id{8}, request.sequence)).code, status::success);
+  CAF_CHECK_EQUAL(cluster.at_leader(request).code, status::session_expired);
+  CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a"}));
+}
+
 CAF_TEST(a request of a session that is not known is rejected) {
   started cluster;
-  CAF_CHECK(cluster.at_leader(once(5, "a")).code == status::session_expired);
-  auto half = once(0, "a");
+  auto half = once(5, "a");
+  half.sequence = 5;
+  CAF_CHECK(cluster.at_leader(half).code == status::session_expired);
+  half.sequence = 0;
   CAF_CHECK(cluster.at_leader(half).code == status::invalid_argument);
   half = once(1, "a");
   half.client = client_id{};

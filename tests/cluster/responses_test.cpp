@@ -3,6 +3,7 @@
 
 #include "kommander/client.hpp"
 #include "tests/support/cluster/word_list.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <cctype>
 #include <set>
@@ -69,7 +70,7 @@ bool is_invalid(const failure_or<Response>& response, const std::string& words) 
 
 propose numbered(propose request, std::uint64_t client) {
   request.client = client_id{client};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   return request;
 }
 
@@ -263,7 +264,7 @@ CAF_TEST(a partition that divides by key rejects proposals without a key) {
     CAF_CHECK(is_invalid(x.call(number, manual(keyless)), remedy));
     auto results = x.respond(number, propose_batch{p, {word_entry("other", "a"), {"k", bytes{"b"}}}}).results;
     CAF_CHECK(results.at(0).code == status::success && is_invalid(checked(results.at(1)), remedy));
-    CAF_CHECK(x.call(number, close_session(p, client_id{number}, 1)));
+    CAF_CHECK(x.call(number, close_session(p, client_id{number}, kommander::test::sequence_of(1))));
   }
   CAF_CHECK(x.call(1, query{p, bytes{"k"}})->response.empty());
   auto unrouted = x.call(1, create_partition(partition_id{40}))->partition;
@@ -319,7 +320,7 @@ CAF_TEST(the fence does not deny a request that its session has forgotten) {
   responding_cluster x;
   auto once = in_term(x.term(), numbered(add_word("k", "a"), 7));
   CAF_CHECK_EQUAL(told(x.at_leader(once)), "success: a ");
-  CAF_CHECK(x.at_leader(close_session(p, once.client, 2)).code == status::success);
+  CAF_CHECK(x.at_leader(close_session(p, once.client, kommander::test::sequence_of(2))).code == status::success);
   x.crash(x.leader_of(p));
   CAF_CHECK(x.at_leader(once).code == status::session_expired);
 }

@@ -4,6 +4,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/support/cluster/vault_cluster.hpp"
+#include "tests/support/sequences.hpp"
 
 using namespace kommander;
 
@@ -17,7 +18,7 @@ struct proposing_cluster : cluster_test::vault_cluster {
   static kommander::propose once(std::uint64_t sequence) {
     kommander::propose x{p, "once", bytes{"once-" + std::to_string(sequence)}};
     x.client = client_id{7};
-    x.sequence = sequence;
+    x.sequence = kommander::test::sequence_of(sequence);
     return x;
   }
 

@@ -9,6 +9,7 @@
 #include "kommander/testing/machine_conformance.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/support/map_machine.hpp"
+#include "tests/support/sequences.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
@@ -199,7 +200,7 @@ CAF_TEST(a retried request gets its rejection after a restart of all nodes) {
   shop<stock> x{directory.path()};
   auto order = change_of("apples", -1);
   order.client = client_id{7};
-  order.sequence = 1;
+  order.sequence = kommander::test::sequence_of(1);
   auto is_rejected = [&] {
     auto response = x.call(1, order);
     return !response && response.error().code == status::rejected

@@ -10,6 +10,7 @@
 
 #include "kommander/proposals.hpp"
 #include "tests/support/map_machine.hpp"
+#include "tests/support/sequences.hpp"
 
 namespace kommander::test {
 
@@ -39,24 +40,28 @@ public:
   /// Returns the first request without a result, or the one that is `back` requests older.
   [[nodiscard]] propose request(std::uint64_t back = 0) const {
     auto sequence = results_.size() + 1 - std::min<std::uint64_t>(back, results_.size());
-    return {
-      .type = key, .payloads = sequence % 5 == 0 ? "none" : "next", .key = key, .client = id_, .sequence = sequence};
+    return {.type = key,
+            .payloads = sequence % 5 == 0 ? "none" : "next",
+            .key = key,
+            .client = id_,
+            .sequence = sequence_of(sequence)};
   }
 
   /// Returns false if the request must be retried. Throws if its result is lost, or differs from the first one.
   bool take(const propose& sent, const propose_result& got) {
+    auto number = sent.sequence - sequence_of(0);
     auto text = std::string{to_string(got.code)} + " " + std::string{got.response.view()} + got.reason;
     auto wrong = [&](const std::string& why) {
-      return std::runtime_error{"request " + std::to_string(sent.sequence) + " of client " + to_string(id_)
-                                + " has got \"" + text + "\"" + why};
+      return std::runtime_error{"request " + std::to_string(number) + " of client " + to_string(id_) + " has got \""
+                                + text + "\"" + why};
     };
     if (retry_of(got.code) != retry::never && got.code != status::session_expired)
       return false;
-    if (got.code != (sent.sequence % 5 == 0 ? status::rejected : status::success))
+    if (got.code != (number % 5 == 0 ? status::rejected : status::success))
       throw wrong("");
-    if (sent.sequence <= results_.size()) {
-      if (text != results_[sent.sequence - 1])
-        throw wrong(" after \"" + results_[sent.sequence - 1] + "\"");
+    if (number <= results_.size()) {
+      if (text != results_[number - 1])
+        throw wrong(" after \"" + results_[number - 1] + "\"");
       ++repetitions;
     } else {
       results_.push_back(text);

@@ -418,6 +418,8 @@ std::optional<propose_result> proposal_admission::early_result(const propose& re
     return rejection(ahead->code, "not_before: " + ahead->message);
   if (auto moved = moves_.owner().rejection(request.key.hash(), request.expected_generation))
     return rejection(status::partition_moved, replica_.explain_moved(*moved, request.key.hash()));
+  if (origin.sequence == 1 && replica_.core().is_ready()) // any other core rejects the proposal itself
+    return reject_counter_session(known.what);
   // goes through the log; rejecting would deny the first attempt
   if (known.what == session_table::request_state::done) {
     auto full = check_disk_space(request);
@@ -478,6 +480,20 @@ propose_result proposal_admission::duplicate_result(const hlc_timestamp& ticket,
   propose_result result{status::success, ticket, index, replica_.leader_info(), {}};
   if (result_of)
     machine_.state().explain(*result_of, result);
+  return result;
+}
+
+/// Sequence 1 never enters the log. It would open a counter-based session, also for a retry whose session has expired.
+propose_result proposal_admission::reject_counter_session(session_table::request_state known) const {
+  if (known == session_table::request_state::done)
+    return rejection(status::pending, "the request is committed, but not applied yet; retry it");
+  const auto& state = machine_.state();
+  auto first_sequence = state.sessions().first_sequence(state.milliseconds());
+  auto result = rejection(status::session_expired,
+                          fmt::format("sequence is 1, but a session cannot deduplicate late retries of such a number; "
+                                      "begin a new session with the time in microseconds since 1970, now {}",
+                                      first_sequence));
+  result.first_sequence = first_sequence;
   return result;
 }
 

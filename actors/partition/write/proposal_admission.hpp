@@ -86,6 +86,7 @@ private:
   [[nodiscard]] std::optional<propose_result> early_result(const commit_proposal& request, verdict decision) const;
   [[nodiscard]] propose_result duplicate_result(const hlc_timestamp& ticket, log_index index,
                                                 std::optional<entry_origin> result_of) const;
+  [[nodiscard]] propose_result reject_counter_session(session_table::request_state known) const;
   [[nodiscard]] bool is_applied(log_index index) const noexcept;
   [[nodiscard]] std::optional<propose_result> validate_content(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> validate_payloads(const propose& request) const;

@@ -4,6 +4,7 @@
 
 #include "actors/common/times.hpp"
 #include "tests/cluster/limits/support.hpp"
+#include "tests/support/sequences.hpp"
 
 using namespace limits_test;
 
@@ -132,13 +133,14 @@ CAF_TEST(a retry loses its result after four mebibytes of later ones) {
   running_cluster x{1, {}, hooks};
   auto request = entry_of();
   request.client = client_id{7};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   auto first = x.respond(1, request);
   CAF_CHECK_EQUAL(first.reason.size(), 1024u);
   std::uint64_t last_client = 100;
   auto reject_more = [&](std::size_t sessions) { // 64 KiB each
     for (std::size_t i = 0; i < sessions; ++i)
-      x.respond(1, propose_batch{p, {64, {"t", bytes{"x"}}}, client_id{++last_client}, 1});
+      x.respond(1,
+                propose_batch{p, {64, {"t", bytes{"x"}}}, client_id{++last_client}, kommander::test::sequence_of(1)});
     x.respond(1, entry_of());
   };
   reject_more(55);

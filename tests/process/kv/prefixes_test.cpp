@@ -11,6 +11,7 @@
 #include "tests/process/kv/shell.hpp"
 #include "tests/support/credentials.hpp"
 #include "tests/support/openapi.hpp"
+#include "tests/support/sequences.hpp"
 #include "tests/support/system_config.hpp"
 
 using namespace process_test;
@@ -250,8 +251,9 @@ CAF_TEST(a writer without prefixes may send only store requests and narrowing it
     CAF_CHECK(needs_admin(propose{
       .type = wire::entry_type, .payloads = encode(wire::command{wire::expire_idempotency_keys{}}), .key = "users/"}));
     CAF_CHECK(needs_admin(query{.payload = bytes{"\xff"}, .key = "users/"}));
-    CAF_CHECK(call_unchecked(node, close_session(partition_id{1}, client_id{7}, 1)).value().code
-              != status::unauthorized);
+    CAF_CHECK(
+      call_unchecked(node, close_session(partition_id{1}, client_id{7}, kommander::test::sequence_of(1))).value().code
+      != status::unauthorized);
     auto code = status::success;
     kommander::detail::send_and_wait(
       caf::actor_cast<caf::strong_actor_ptr>(node),

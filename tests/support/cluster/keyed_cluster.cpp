@@ -1,4 +1,5 @@
 #include "tests/support/cluster/keyed_cluster.hpp"
+#include "tests/support/sequences.hpp"
 
 #include <algorithm>
 
@@ -176,7 +177,7 @@ propose keyed_cluster::request_for(const std::string& key, const std::string& wo
   propose x{{}, "put", bytes::copy(key + "=" + word)};
   x.key = key;
   x.client = client_id{client};
-  x.sequence = 1;
+  x.sequence = kommander::test::sequence_of(1);
   return x;
 }
 

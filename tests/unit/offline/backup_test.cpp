@@ -22,6 +22,7 @@
 #include "actors/store/records.hpp"
 #include "kommander/testing/memory_wal_faults.hpp"
 #include "tests/support/map_machine.hpp"
+#include "tests/support/sequences.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -110,7 +111,7 @@ propose text_for(partition_id partition, const std::string& type, const std::str
 propose numbered(partition_id partition, std::uint64_t sequence) {
   auto next = text_for(partition, "text", std::to_string(sequence) + " ");
   next.client = client_id{77};
-  next.sequence = sequence;
+  next.sequence = kommander::test::sequence_of(sequence);
   return next;
 }
 
@@ -391,7 +392,7 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   CAF_CHECK(call(one.node, numbered(first, last + 1)).ok());
   auto fresh = text_for(first, "fresh", "x");
   fresh.client = client_id{78};
-  fresh.sequence = 1;
+  fresh.sequence = kommander::test::sequence_of(1);
   auto written = call(one.node, fresh);
   CAF_REQUIRE(written.ok());
   CAF_CHECK(written->index.value() > old_last);
@@ -663,7 +664,7 @@ CAF_TEST(the log over HTTP follows until an entry is compacted away) {
       lines.append(data, size);
       found = static_cast<int>(std::ranges::count(lines, '\n'));
       found.notify_all();
-      return lines.find(R"("sequence":10)") == std::string::npos;
+      return lines.find(R"("sequence":)" + std::to_string(kommander::test::sequence_of(10))) == std::string::npos;
     });
     found = -1;
     found.notify_all();

@@ -4,6 +4,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "tests/support/sequences.hpp"
 #include "tests/unit/partition/replying_replica.hpp"
 
 using namespace kommander;
@@ -45,10 +46,22 @@ CAF_TEST(a retried proposal gets the first result without an entry) {
   fixture x;
   propose request{x.p, "test", "a"};
   request.client = client_id{7};
-  request.sequence = 1;
+  request.sequence = kommander::test::sequence_of(1);
   auto first = x.offer(request);
   auto second = x.offer(request);
   CAF_CHECK(second.code == status::success && second.ticket == first.ticket && x.core.log().last() == first.index);
+}
+
+CAF_TEST(a counter based session of an earlier release continues) {
+  fixture x;
+  entry_origin origin{client_id{7}, 1};
+  auto ticket = x.parts.clock->issue(x.replica.now());
+  x.run([&] { x.replica.propose({x.callers.new_id(), {{ticket, entry_kind::command, "test", bytes{"a"}, origin}}}); });
+  propose request{.partition = x.p, .type = "test", .payloads = "a", .client = origin.client, .sequence = 1};
+  CAF_CHECK(x.offer(request).ticket == ticket);
+  request.sequence = 2;
+  CAF_CHECK(x.offer(request).code == status::success);
+  CAF_CHECK_EQUAL(x.machine.state().sessions().counter_based(x.replica.steady_time()), 1u);
 }
 
 CAF_TEST(the leader rolls back a proposal that is not decided in time) {

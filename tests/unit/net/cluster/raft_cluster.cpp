@@ -5,6 +5,7 @@
 #include "net/middleman/system_module.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/ports.hpp"
+#include "tests/support/sequences.hpp"
 
 namespace kommander::test {
 
@@ -102,7 +103,7 @@ bool raft_cluster::commit(std::size_t n) {
     propose x{partition_id{1}, "entry", bytes{payload_of(committed_ + 1)}};
     x.forward = false;
     x.client = proposer;
-    x.sequence = committed_ + 1;
+    x.sequence = kommander::test::sequence_of(committed_ + 1);
     if (!eventually([&] { return commit_one(x); }))
       return false;
     ++committed_;

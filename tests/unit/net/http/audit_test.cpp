@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/support/noting_sink.hpp"
+#include "tests/support/sequences.hpp"
 #include "tests/unit/net/http/callers.hpp"
 
 using namespace http_test;
@@ -155,7 +156,7 @@ CAF_TEST(a credential neither shares the session nor decides the proposal of ano
   certified_cluster cluster{credential_line("ann", "write", test::token_of("ann"))
                             + credential_line("bob", "write", test::token_of("bob"))};
   const web_caller ann{test::token_of("ann")}, bob{test::token_of("bob")};
-  const json entry{{"key", "k"}, {"payload", "x"}, {"client", 7}, {"sequence", 1}};
+  const json entry{{"key", "k"}, {"payload", "x"}, {"client", 7}, {"sequence", kommander::test::sequence_of(1)}};
   auto first = cluster.ask(ann, "POST /v1/propose", entry).content.at("index");
   CAF_CHECK(cluster.ask(bob, "POST /v1/propose", entry).content.at("index") > first);
   CAF_CHECK(cluster.ask(ann, "POST /v1/propose", entry).content.at("index") == first);

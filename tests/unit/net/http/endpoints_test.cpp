@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/support/eventually.hpp"
+#include "tests/support/sequences.hpp"
 #include "tests/unit/net/http/support.hpp"
 
 using namespace http_test;
@@ -84,7 +85,8 @@ CAF_TEST(a manual proposal is committed or rolled back) {
 }
 
 CAF_TEST(a retried proposal with a number is applied once) {
-  json body{{"key", "a"}, {"type", "a"}, {"payload", "x"}, {"client", 7}, {"sequence", 1}};
+  json body{
+    {"key", "a"}, {"type", "a"}, {"payload", "x"}, {"client", 7}, {"sequence", kommander::test::sequence_of(1)}};
   auto first = post(client, "/v1/partitions/1/propose", body).content;
   CAF_CHECK(post(client, "/v1/partitions/1/propose", body).content["index"] == first["index"]);
 }
