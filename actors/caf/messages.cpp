@@ -29,6 +29,10 @@ failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_
   return clock.shared_->follow(seen, clock.shared_->wall_clock(at), at);
 }
 
+time_point detail::steady_now(const hybrid_clock& clock) {
+  return clock.shared_->steady_now(local_time(clock.steady_->now()));
+}
+
 std::string_view to_string(raft_role role) noexcept {
   switch (role) {
     case raft_role::follower: return "follower";

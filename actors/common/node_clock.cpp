@@ -65,8 +65,9 @@ node_clock::elapsed_bounds node_clock::take_elapsed(const clock_readings& readin
     rate_sample_.reset();
   auto least = std::max(counted_.least, was_stepped_back ? monotonic : std::min(monotonic, wall));
   auto most = std::max({counted_.most, monotonic, wall});
-  elapsed_bounds result{least - counted_.least, most - counted_.most};
-  counted_ = {least, most};
+  auto furthest = std::max(counted_.monotonic, monotonic);
+  elapsed_bounds result{least - counted_.least, most - counted_.most, furthest - counted_.monotonic};
+  counted_ = {least, most, furthest};
   if (std::chrono::abs(monotonic - wall) > tolerance) { // or the clock that is ahead could no longer check the other
     origin_ = readings;
     counted_ = {};
@@ -79,6 +80,8 @@ node_clock::lock node_clock::update(time_point now) {
   lock held{mutex_};
   auto elapsed = take_elapsed(source_ ? source_(now) : clock_readings{now.time_since_epoch(), now.time_since_epoch()});
   confirmed_time_ += elapsed.least;
+  corrected_time_ = after_elapsed(corrected_time_, elapsed.least, rate_);
+  steady_time_ = std::min(corrected_time_, after_elapsed(steady_time_, elapsed.monotonic, 1));
   earliest_ = after_elapsed(earliest_, elapsed.least, rate_);
   latest_ = after_elapsed(latest_, elapsed.most, rate_);
   auto next = after_elapsed(time_, elapsed.least, rate_);
@@ -120,6 +123,11 @@ std::uint64_t node_clock::wall_clock(time_point now) const {
 time_point node_clock::confirmed_time(time_point now) {
   auto held = update(now);
   return confirmed_time_;
+}
+
+time_point node_clock::steady_now(time_point now) {
+  auto held = update(now);
+  return time_point{std::chrono::floor<time_span>(steady_time_)};
 }
 
 std::chrono::milliseconds node_clock::uncertainty() const {

@@ -62,6 +62,10 @@ public:
   /// Reads a monotonic clock that only counts the time that both local clocks show.
   [[nodiscard]] time_point confirmed_time(time_point now);
 
+  /// Reads the clock for stopwatches. It never runs faster than the monotonic clock, and stays behind it if the wall
+  /// clock or the majority shows that it is too fast.
+  [[nodiscard]] time_point steady_now(time_point now);
+
   /// Compares the local clocks. Call this regularly, so that `uncertainty` is current on an idle node too.
   void tick(time_point now);
 
@@ -106,10 +110,11 @@ private:
   using nanoseconds = std::chrono::nanoseconds;
   using lock = std::unique_lock<std::mutex>;
 
-  /// A duration by the slower and by the faster of the two local clocks.
+  /// A duration by the slower of the two local clocks, by the faster one, and by the monotonic one.
   struct elapsed_bounds {
     time_span least{};
     time_span most{};
+    time_span monotonic{};
   };
 
   struct rate_sample {
@@ -134,7 +139,9 @@ private:
   std::optional<clock_readings> origin_; ///< The readings from which `counted_` is measured.
   elapsed_bounds counted_;
   time_point confirmed_time_{};
-  double rate_ = 1; ///< Below 1 if both local clocks run faster than the majority.
+  nanoseconds corrected_time_{}; ///< Like `confirmed_time_`, but at `rate_`.
+  nanoseconds steady_time_{};    ///< At most `corrected_time_`.
+  double rate_ = 1;              ///< Below 1 if both local clocks run faster than the majority.
   std::optional<rate_sample> rate_sample_;
 
   // Times since 1970, as of the last update.

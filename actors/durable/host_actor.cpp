@@ -60,7 +60,6 @@ struct host_resources {
 struct node_services {
   row_store store;
   hybrid_clock log_clock;
-  caf::actor_clock* local_clock;
 };
 
 class host_impl final : public host_actor::base {
@@ -140,7 +139,7 @@ private:
   }
 
   void start_core(const hybrid_clock& clock, time_span steady) {
-    services_ = std::make_shared<node_services>(node_services{resources_->store, clock, &system().clock()});
+    services_ = std::make_shared<node_services>(node_services{resources_->store, clock});
     auto node = [weak = std::weak_ptr{services_}] {
       auto services = weak.lock();
       return services ? services : throw run_aborted{"the host has stopped"};
@@ -153,8 +152,8 @@ private:
     context.now = [node] { return node()->log_clock.now(); };
     context.advance = [node](const hlc_timestamp& seen) { return detail::follow_peer_clock(node()->log_clock, seen); };
     context.uncertainty = [node] { return node()->log_clock.uncertainty(); };
-    context.steady = [node, origin = system().clock().now() - steady] {
-      return std::chrono::floor<millis>(node()->local_clock->now() - origin);
+    context.steady = [node, origin = detail::steady_now(clock) - steady] {
+      return std::chrono::floor<millis>(detail::steady_now(node()->log_clock) - origin);
     };
     context.random = [unique = std::string{encode(std::pair{seed_, clock.now()}).view()},
                       counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {

@@ -32,9 +32,10 @@ public:
       weight += next->weight();
     }
     const auto& core = replica_.core();
+    auto steady_now = replica_.steady_now();
     for (const auto& next : committed)
       if (!core.is_leader() || next.term != core.current_term())
-        replica_.steady.set(next.steady_time, at);
+        replica_.steady.set(next.steady_time, steady_now);
     machine_.on_committed(committed, weight);
     compaction_.committed(committed.size(), weight);
     if (pending_entries_.empty())

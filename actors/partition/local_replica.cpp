@@ -57,7 +57,7 @@ void local_replica::flush(const std::function<bool(raft_core&)>& round) {
   }
   flushing_ = false;
   if (auto has_leader = static_cast<bool>(core_.leader_id()); has_leader != steady.is_running())
-    steady.run(has_leader, now());
+    steady.run(has_leader, steady_now());
 }
 
 // -- time -----------------------------------------------------------------------------------------------------------

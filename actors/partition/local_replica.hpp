@@ -52,9 +52,14 @@ public:
     return pacer_.running_time(now());
   }
 
+  /// Reads the clock that drives the stopwatch.
+  [[nodiscard]] time_point steady_now() const {
+    return ticket_clock.steady_now(now());
+  }
+
   /// The current value for `entry::steady_time`.
   [[nodiscard]] time_span steady_time() const {
-    return steady.read(now());
+    return steady.read(steady_now());
   }
 
   // -- inputs and output ------------------------------------------------------------------------------------------

@@ -189,7 +189,7 @@ partition_status replica_reporter::describe(const replica_monitor& watch) const 
   result.waiting_proposals = core.waiting_proposals();
   result.pending_tickets = state.tickets().open().size();
   result.sessions = state.sessions().size();
-  result.counted_sessions = state.sessions().counter_based(replica_.steady.read(at));
+  result.counted_sessions = state.sessions().counter_based(replica_.steady_time());
   result.checkpoint = state.checkpoint();
   result.ready = replica_.is_running() && is_ready();
   result.votes = group.is_voter(core.options().self);

@@ -5,7 +5,7 @@
 ///  - Every other replica sets it to the reading of the last committed entry. The entry is older than this moment, so the
 ///    replica is never ahead. A new leader proposes only after it has committed all inherited entries.
 ///
-/// It is independent of wall clocks, tickets and other partitions. Followers measure it too, so an idle partition keeps
+/// No wall clock, ticket or other partition can advance it. Followers measure it too, so an idle partition keeps
 /// its time across a leader change.
 #pragma once
 
@@ -18,7 +18,7 @@ namespace kommander {
 
 class stopwatch {
 public:
-  /// In all functions, `now` comes from the steady clock.
+  /// In all functions, `now` comes from `node_clock::steady_now`.
   [[nodiscard]] time_span read(time_point now) const noexcept {
     return std::min(elapsed_ + (running_since_ ? std::max(now - *running_since_, time_span{}) : time_span{}),
                     steady_time_max);

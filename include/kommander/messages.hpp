@@ -415,6 +415,9 @@ namespace detail {
 /// Advances a clock to a timestamp that another node has issued. `clock_lead_max` limits each step, but not their sum.
 failure_or<done> follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen);
 
+/// Reads the clock that drives the steady time of the node's partitions. Its origin is arbitrary.
+time_point steady_now(const hybrid_clock& clock);
+
 } // namespace detail
 
 /// The hybrid logical clock that issues a node's tickets. Thread-safe, and valid as long as the actor system exists. It
@@ -441,6 +444,7 @@ public:
 
 private:
   friend failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen);
+  friend time_point detail::steady_now(const hybrid_clock& clock);
 
   std::shared_ptr<node_clock> shared_;
   const caf::actor_clock* steady_ = nullptr;

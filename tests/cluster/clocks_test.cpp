@@ -184,6 +184,20 @@ CAF_TEST(a jump of one clock on the leader does not move the tickets) {
   }
 }
 
+CAF_TEST(a jump of one clock ends no duration early) {
+  for (auto error :
+       {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min}}) {
+    clocked_cluster cluster;
+    CAF_REQUIRE(cluster.manual(1min).code == status::success);
+    clock_errors[cluster.leader_of(p)] = error;
+    cluster.propose_with_retry(p, "after the jump");
+    cluster.scheduler.run_for(55s);
+    CAF_CHECK_EQUAL(cluster.open_tickets(), 1u);
+    cluster.scheduler.run_for(6s);
+    CAF_CHECK_EQUAL(cluster.open_tickets(), 0u);
+  }
+}
+
 CAF_TEST(the tickets follow wall clocks that drift in either direction) {
   for (auto drift : {5ms, -5ms}) {
     clocked_cluster cluster;

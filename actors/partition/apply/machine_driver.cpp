@@ -206,7 +206,7 @@ void machine_driver::publish_map() {
 }
 
 void machine_driver::sync_clocks_from_state() const {
-  replica_.steady.set(state().steady_time(), replica_.now());
+  replica_.steady.set(state().steady_time(), replica_.steady_now());
   observe_tickets();
 }
 
