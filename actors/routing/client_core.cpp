@@ -677,8 +677,26 @@ void client_core::complete(request_map::iterator at, status code, std::string re
   requests_.erase(at);
 }
 
+/// After an outage, the head of a queue is always about to expire, so no response to it would ever identify the leader.
+void client_core::probe_with_latest_deadline(partition_id id, partition_queue& queue) {
+  auto deadline_of = [this](request_number number) {
+    auto found = requests_.find(number);
+    return found != requests_.end() ? found->second.deadline : time_point{};
+  };
+  drop_completed(queue.new_writes);
+  auto& numbers = !queue.new_writes.empty() && sessions_.has_capacity(id) ? queue.new_writes : queue.retries;
+  if (numbers.empty())
+    return;
+  auto latest = std::ranges::max_element(numbers, {}, deadline_of);
+  auto number = *latest;
+  numbers.erase(latest);
+  queue.retries.push_front(number);
+}
+
 void client_core::on_deadline(request_map::iterator at) {
   auto& request = at->second;
+  if (request.node && queues_[*request.partition].probe == at->first)
+    probe_with_latest_deadline(*request.partition, queues_[*request.partition]);
   if (request.node && request.spec.is_for_worker) { // the node may hang, and there is no retry to detect that
     if (now_ - request.sent_at >= options_.attempt_timeout)
       avoided_nodes_[request.node] = now_ + options_.node_avoid_duration;

@@ -242,6 +242,7 @@ private:
   [[nodiscard]] bool is_full_for(const client_request& request) const noexcept;
   [[nodiscard]] std::size_t window_of(const partition_queue& queue) const noexcept;
   void adjust_window(partition_queue& queue, time_span latency, std::size_t response_bytes) const;
+  void probe_with_latest_deadline(partition_id id, partition_queue& queue);
   void release_sequence(pending_request& request);
 
   void dispatch_all_queues();

@@ -22,6 +22,26 @@ CAF_TEST(a result of the state machine ends a write and confirms the leader) {
   }
 }
 
+CAF_TEST(steady requests succeed again after an outage that outlasts their timeout) {
+  for (auto is_write : {true, false}) {
+    auto x = client::ready();
+    auto outage_end = x.now + 13s;
+    std::deque<std::pair<time_point, client_send>> responses;
+    std::size_t successes = 0;
+    while (x.now < outage_end + 20s) {
+      std::ignore = is_write ? x.write(5) : x.read(5, read_policy::leader);
+      x.pass(20ms);
+      for (const auto& sent : x.sends())
+        responses.emplace_back(x.now + 100ms, sent);
+      for (; !responses.empty() && responses.front().first <= x.now; responses.pop_front())
+        x.respond(responses.front().second, x.now < outage_end ? status::node_is_not_leader : status::success);
+      for (const auto& ended : x.core.take_completions())
+        successes += ended.code == status::success && x.now > outage_end + 10s ? 1 : 0;
+    }
+    CAF_CHECK_GREATER_OR_EQUAL(successes, 495u);
+  }
+}
+
 CAF_TEST(requests wait for the map and then go to the owners of their keys) {
   client x;
   auto low = x.write(5);
