@@ -90,7 +90,7 @@ public:
         replica_.log.warn("{}: a write takes {} ms", replica_.name(), took.count());
       if (stall_detector_.stalled())
         replica_.notify_node(disk_stalled{replica_.id, took});
-      replica_.step(disk_stall_input{stall_detector_.stalled(), took});
+      replica_.step(disk_stall_input{stall_detector_.stalled(), took, stall_detector_.timeout()});
     }
     if (stall_detector_.try_start_probe())
       replica_.step(disk_probe_input{});

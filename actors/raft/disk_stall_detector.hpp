@@ -69,6 +69,10 @@ public:
     return true;
   }
 
+  [[nodiscard]] time_span timeout() const noexcept {
+    return stall_timeout_;
+  }
+
   [[nodiscard]] bool stalled() const noexcept {
     return stalled_;
   }

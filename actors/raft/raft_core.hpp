@@ -91,6 +91,7 @@ struct entries_read_input {
 struct disk_stall_input {
   bool stalled = false;
   time_span latency = std::chrono::seconds{1}; ///< Of the write that has stalled, so far.
+  time_span timeout{}; ///< The latency at which any disk counts as stalled. With 0, every stall counts as a hang.
 };
 
 /// Allows a core that `awaits_permit` to start its election.
@@ -370,6 +371,7 @@ private:
   /// Health of the local disk and state machine; see raft_core_stalls.cpp.
   struct local_health {
     bool stalled = false;
+    time_span stall_timeout{}; ///< See `disk_stall_input::timeout`.
     bool machine_hangs = false;
     time_point apply_stall_changed_at{}; ///< Time of the last change of `machine_hangs`.
     bool node_queue_full = false;
@@ -541,6 +543,7 @@ private:
 
   [[nodiscard]] bool avoids_leadership() const noexcept;
   void abort_transfer(leader& self);
+  [[nodiscard]] bool is_disk_hung(const leader& self) const;
   [[nodiscard]] bool has_faster_voter(const leader& self) const;
   void sample_write_latencies(leader& self);
   bool transfer_if_stalled(leader& self);

@@ -1,8 +1,9 @@
 // What the core does when its disk is too slow, its state machine is unresponsive, or its node is in maintenance.
 //
 // A node with a stalled disk keeps voting but should not lead, because its own writes pile up. A leader transfers
-// leadership to the most up-to-date responsive voter once that stores entries much faster, and steps down if the transfer
-// does not succeed within an election timeout. If all disks are slow, it stays: an election would only fail the pending writes.
+// leadership to the most up-to-date responsive voter once that stores entries much faster. If the transfer does not
+// succeed within an election timeout, it retries later, or steps down if its disk hangs.
+// If all disks are slow, it stays: an election would only fail the pending writes.
 // The node does not campaign until its disk recovers or the group has been leaderless for several election
 // timeouts: a slow leader is better than none. A leader elected this way stays leader.
 //
@@ -33,7 +34,7 @@ namespace kommander {
 
 namespace {
 
-/// Backoff between transfer attempts by a leader in maintenance, in maximum election timeouts. Each attempt blocks
+/// Backoff between transfer attempts by a leader that still serves, in maximum election timeouts. Each attempt blocks
 /// proposals.
 constexpr int transfer_backoff_timeouts = 4;
 
@@ -41,12 +42,16 @@ constexpr int transfer_backoff_timeouts = 4;
 /// wait for the previous sync.
 constexpr int transferee_speedup_min = 3;
 
+/// A disk hangs once a write has taken this many stall timeouts. Until then, the followers commit without it.
+constexpr int hung_disk_timeouts = 10;
+
 } // namespace
 
 void raft_core::step(const disk_stall_input& input) {
   if (has_failed() || health_.stalled == input.stalled)
     return;
   health_.stalled = input.stalled;
+  health_.stall_timeout = input.timeout;
   health_.last_leader_contact = now_;
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr) {
@@ -120,9 +125,19 @@ void raft_core::sample_write_latencies(leader& self) {
     peer.write_latency.update(peer.match(), log_.last(), now_);
 }
 
+bool raft_core::is_disk_hung(const leader& self) const {
+  return health_.stalled && self.write_latency.latency() >= hung_disk_timeouts * health_.stall_timeout;
+}
+
 bool raft_core::has_faster_voter(const leader& self) const {
   auto best = best_transferee(self);
-  return best && self.peers.at(best).write_latency.latency() * transferee_speedup_min < self.write_latency.latency();
+  if (!best)
+    return false;
+  auto latency = self.peers.at(best).write_latency.latency();
+  if (latency * transferee_speedup_min >= self.write_latency.latency())
+    return false;
+  // A voter that is close to a stall itself may refuse to campaign, and the transfer would only block proposals.
+  return is_disk_hung(self) || (2 * latency < health_.stall_timeout && now_ >= self.next_transfer_at);
 }
 
 /// True if this node has a stalled disk or state machine or is in maintenance, and another voter would lead better.
@@ -165,7 +180,7 @@ bool raft_core::transfer_if_stalled(leader& self) {
   if (self.transfer_deadline == time_point{})
     return false;
   yields = yields || health_.stalled;
-  if (now_ >= self.transfer_deadline && yields && health_.is_impaired()) {
+  if (now_ >= self.transfer_deadline && yields && (is_disk_hung(self) || health_.is_apply_blocked())) {
     become_follower(state_.current_term, raft_id{});
     return true;
   }

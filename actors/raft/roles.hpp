@@ -70,7 +70,7 @@ struct leader {
   raft_id transferee;                 ///< Target of a transfer. 0: none.
   bool timeout_now_sent = false;      ///< True once the transferee was asked to campaign.
   time_point transfer_deadline{};     ///< Deadline for finding a successor. 0: not looking for one.
-  time_point next_transfer_at{};      ///< In maintenance: earliest time of the next transfer.
+  time_point next_transfer_at{};      ///< In maintenance or with a slow disk: earliest time of the next transfer.
   std::uint64_t transferee_round = 0; ///< Round that an automatically chosen transferee must have acknowledged.
   latency_sampler write_latency;      ///< Of the leader's own disk.
   bool has_stalled_in_term = false;   ///< True if that disk is stalled, and was not when this node was elected.

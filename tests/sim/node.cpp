@@ -446,7 +446,7 @@ void sim_node::watch_disk(replica& x) {
     context_.trace.line(id_, x.partition, x.watch.stalled() ? "finds its disk stalled" : "finds its disk well");
   context_.counts.stalls += x.watch.stalled() ? 1 : 0;
   unquiesce(x);
-  x.core->step(disk_stall_input{x.watch.stalled(), x.watch.slowest(clock_.now())});
+  x.core->step(disk_stall_input{x.watch.stalled(), x.watch.slowest(clock_.now()), x.watch.timeout()});
 }
 
 void sim_node::watch_machine(replica& x) {

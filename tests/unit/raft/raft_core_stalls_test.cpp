@@ -244,3 +244,30 @@ CAF_TEST(a leader with a slow disk hands over only to a faster voter) {
     CAF_CHECK_EQUAL(has_yielded, peer_latency == 100);
   }
 }
+
+CAF_TEST(a leader whose successor does not campaign steps down only if its disk hangs) {
+  for (auto own_latency : {4000, 60'000})
+    for (auto peer_latency : {100, 1000}) {
+      auto options = options_for({1, 2, 3});
+      options.enable_check_quorum = false;
+      owner x{options};
+      x.lead();
+      auto blocked_ms = 0;
+      for (auto time = 50; time <= 30'000 && x.core.is_leader(); time += 50) {
+        x.core.step(proposal(static_cast<std::uint64_t>(time), {"a"}));
+        x.advance(milliseconds{50});
+        auto write = x.core.take_output().write;
+        if (time % own_latency == 0)
+          x.core.step(write_durable_input{write});
+        if (time % peer_latency == 0)
+          for (auto peer : {2u, 3u})
+            x.receive(peer, 1, append_reply{false, x.core.log().last(), {}, {}});
+        if (time == 1050)
+          x.core.step(disk_stall_input{true, milliseconds{1000}, milliseconds{1000}});
+        blocked_ms += x.core.is_transferring_leadership() ? 50 : 0;
+      }
+      CAF_CHECK_EQUAL(x.core.is_leader(), own_latency == 4000);
+      if (own_latency == 4000)
+        CAF_CHECK(peer_latency == 100 ? blocked_ms > 0 && blocked_ms < 10'000 : blocked_ms == 0);
+    }
+}
