@@ -5,6 +5,11 @@ namespace kommander {
 
 namespace {
 
+/// A leader stays while all disks hang. Its own stalled disk confirms the outage, so that is reported sooner.
+bool has_stalled(const partition_status& leader) {
+  return leader.stalled_for >= (leader.load.disk_stalled ? std::chrono::seconds{10} : stall_threshold);
+}
+
 /// Cause of a stall, and its remedy.
 struct stall_cause {
   std::string text;
@@ -72,12 +77,12 @@ bool check_stalled_writes(const cluster_view& view, const partition_view& partit
     cause = view.describe_unavailable_voters(partition);
   else if (leader_status != nullptr && partition.id && !leader_status->failure.empty())
     cause = "the state machine of the leader has stopped";
-  else if (leader_status == nullptr || leader_status->stalled_for < stall_threshold)
+  else if (leader_status == nullptr || !has_stalled(*leader_status))
     return false;
   else if (leader_status->applied < leader_status->commit)
     cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
   else if (cause = view.describe_unavailable_voters(partition); cause.empty())
-    cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader) + " for 30 s";
+    cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader);
   out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
           "Correct what the other findings name for these nodes.");
   return true;

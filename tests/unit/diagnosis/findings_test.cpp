@@ -162,6 +162,11 @@ CAF_TEST(a partition with a leader takes no writes if its disks are full or it c
   CAF_CHECK(x.says(log_failed, "input/output error") && !x.judged().takes_writes());
   x = healthy{};
   x.replica(1).last = log_index{1001};
+  x.replica(1).stalled_for = 10s;
+  for (auto is_disk_stalled : {true, false}) {
+    x.replica(1).load.disk_stalled = is_disk_stalled;
+    CAF_CHECK_EQUAL(x.judged().takes_writes(), !is_disk_stalled);
+  }
   x.replica(1).stalled_for = 30s;
   CAF_CHECK(x.says(writes_stalled, "Partition 1 takes no writes: no majority has stored"));
   x.replica(1).applied = log_index{999};
