@@ -21,7 +21,7 @@ failure_or<done> hybrid_clock::advance(const hlc_timestamp& seen) const {
 }
 
 std::chrono::milliseconds hybrid_clock::uncertainty() const noexcept {
-  return shared_ ? shared_->uncertainty() : std::chrono::milliseconds{0};
+  return shared_ ? shared_->possible_jump() : std::chrono::milliseconds{0};
 }
 
 failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen) {

@@ -87,10 +87,13 @@ node_clock::lock node_clock::update(time_point now) {
   auto next = after_elapsed(time_, elapsed.least, rate_);
   if (ceiling_) {
     ceiling_ = after_elapsed(*ceiling_, elapsed.most, rate_);
-    if (next > *ceiling_)
-      next = std::max(*ceiling_, after_elapsed(time_, elapsed.least, rate_ * slow_clock_rate));
-    else if (next < earliest_)
+    if (next > *ceiling_) {
+      auto slowed = std::max(*ceiling_, after_elapsed(time_, elapsed.least, rate_ * slow_clock_rate));
+      slowed_by_ += next - slowed;
+      next = slowed;
+    } else if (next < earliest_) {
       next = std::min(earliest_, after_elapsed(time_, elapsed.least, rate_ * fast_clock_rate));
+    }
   }
   time_ = next;
   return held;
@@ -133,6 +136,13 @@ time_point node_clock::steady_now(time_point now) {
 std::chrono::milliseconds node_clock::uncertainty() const {
   lock held{mutex_};
   return lag();
+}
+
+std::chrono::milliseconds node_clock::possible_jump() const {
+  lock held{mutex_};
+  if (slowed_by_ <= tolerance)
+    return lag();
+  return std::max(lag(), std::chrono::ceil<std::chrono::milliseconds>(slowed_by_));
 }
 
 std::chrono::milliseconds node_clock::lag() const {
@@ -225,6 +235,8 @@ bool node_clock::slew(const clock_poll& poll, time_point now) {
   raise_time(std::min(poll.wall.earliest, poll.log_clock));
   latest_ = log_time_of(poll.wall.latest);
   ceiling_ = after_elapsed(latest_, poll.round_trip + rounding, 1);
+  if (time_ <= *ceiling_ + tolerance)
+    slowed_by_ = {};
   is_disputed_ = is_disputed_ && lag().count() > 0;
   measure_rate();
   return std::chrono::abs(earliest_ - expected) > correction_max + poll.round_trip || rate_ * fast_clock_rate < 1;

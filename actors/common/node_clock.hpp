@@ -72,6 +72,10 @@ public:
   /// Returns how far real time may be ahead of this clock, or 0 if that is within `tolerance`.
   [[nodiscard]] std::chrono::milliseconds uncertainty() const;
 
+  /// Like `uncertainty`, but allows for a majority that is wrong: if its wall clocks are corrected, the clock regains the
+  /// time that it has lost by running slower.
+  [[nodiscard]] std::chrono::milliseconds possible_jump() const;
+
   // -- timestamps of others ---------------------------------------------------------------------------------------
 
   /// Observes a ticket from a log. Ignores tickets beyond `milliseconds_max`, which are corrupt or forged.
@@ -141,6 +145,7 @@ private:
   time_point confirmed_time_{};
   nanoseconds corrected_time_{}; ///< Like `confirmed_time_`, but at `rate_`.
   nanoseconds steady_time_{};    ///< At most `corrected_time_`.
+  nanoseconds slowed_by_{};      ///< Time lost since the clock was last level with the majority.
   double rate_ = 1;              ///< Below 1 if both local clocks run faster than the majority.
   std::optional<rate_sample> rate_sample_;
 

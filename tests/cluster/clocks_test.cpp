@@ -210,6 +210,20 @@ CAF_TEST(the tickets follow wall clocks that drift in either direction) {
   }
 }
 
+CAF_TEST(the uncertainty covers the jump after wall clocks that were behind are corrected) {
+  clocked_cluster cluster;
+  seconds_ahead = -3600;
+  cluster.scheduler.run_for(100s);
+  auto clock = cluster.call(cluster.leader_of(p), get_clock{}).value();
+  auto lost = -cluster.lead();
+  CAF_CHECK(lost > 3s && clock.uncertainty() + 20ms >= lost);
+  seconds_ahead = 0;
+  cluster.crash(cluster.leader_of(p));
+  cluster.scheduler.run_for(1min);
+  CAF_CHECK(std::chrono::abs(cluster.lead()) < 20ms);
+  CAF_CHECK(cluster.call(cluster.leader_of(p), get_clock{}).value().uncertainty() == 0ms);
+}
+
 CAF_TEST(a cluster gives back the time that it has gained) {
   clocked_cluster cluster;
   cluster.scheduler.run_for(10s);
