@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/common/log_metadata.hpp"
 #include "actors/partition/compaction/log_compactor.hpp"
 #include "actors/partition/quarantine_checks.hpp"
@@ -37,7 +39,7 @@ public:
     };
     auto on_error = [this](const caf::error& reason) {
       if (replica_.is_running() && replica_.id && restarts_for_reseed_)
-        on_durable_state({}, {}); // the import may replace damaged data
+        on_durable_state({.index = {}, .cluster = cluster_id_}, {}); // the import may replace damaged data
       else if (replica_.is_running() && (replica_.id || !machine_.halted()))
         machine_.halt_or_fail(halt_cause::untrusted,
                               machine_.name() + " did not report its durable index: " + machine_.text_of(reason));
@@ -69,10 +71,8 @@ private:
     const auto& core = replica_.core();
     if (machine_.has_lost_state())
       return;
-    if (reply.index && is_foreign_cluster(reply.cluster))
-      return replica_.fail("the state machine has data of cluster " + format_cluster_id(reply.cluster) + " for "
-                           + replica_.name() + ", but this node belongs to cluster " + format_cluster_id(cluster_id_)
-                           + "; start it with the data of this cluster, or with an empty directory");
+    if (auto mismatch = check_cluster(reply))
+      return replica_.fail(*std::move(mismatch));
     machine_.update_size(reply);
     machine_.exports_under_writes = reply.exports_under_writes;
     if (!reply.directory.empty())
@@ -104,10 +104,24 @@ private:
     owner_.after_delivery();
   }
 
-  /// True if `cluster` is neither this node's cluster nor one that its log belonged to before a recovery.
-  [[nodiscard]] bool is_foreign_cluster(std::uint64_t cluster) const {
-    return cluster != 0 && cluster_id_ != 0 && cluster != cluster_id_
-           && std::ranges::count(former_clusters_, cluster) == 0;
+  /// With another cluster's data, the state machine would skip entries. The id is required even for an empty state, so
+  /// that its absence shows at the first start, and not at a restart in production.
+  [[nodiscard]] std::optional<std::string> check_cluster(const durable_state& reply) const {
+    if (reply.cluster == cluster_id_)
+      return std::nullopt;
+    if (reply.cluster == 0)
+      return fmt::format("durable_state::cluster is 0 for {}, but must tell whose data the state machine has; return "
+                         "the stored id, or without one, store and return get_durable_index::cluster",
+                         replica_.name());
+    if (!reply.index || std::ranges::count(former_clusters_, reply.cluster) > 0)
+      return std::nullopt;
+    if (cluster_id_ == 0)
+      return fmt::format("the state machine has data of cluster {} for {}, but this node's log belongs to no cluster "
+                         "yet; bring its former log back, or start the state machine with an empty directory",
+                         format_cluster_id(reply.cluster), replica_.name());
+    return fmt::format("the state machine has data of cluster {} for {}, but this node belongs to cluster {}; start it "
+                       "with the data of this cluster, or with an empty directory",
+                       format_cluster_id(reply.cluster), replica_.name(), format_cluster_id(cluster_id_));
   }
 
   local_replica& replica_;

@@ -143,7 +143,7 @@ durable_state partition_store::handle(const get_durable_index& request) {
   sync(); // the node may have restarted without this store
   exports_ = {};
   discard_import();
-  if (!head_.applied)
+  if (!head_.applied || head_.cluster == 0) // a joining node starts partition 0 before it knows its cluster
     head_.cluster = request.cluster;
   auto state = report();
   stored_results results{head_.results_after, results_after(head_.results_after)};

@@ -20,6 +20,7 @@ using results = std::map<log_index, entry_result>;
 
 constexpr partition_id first{1};
 constexpr partition_id second{2};
+constexpr std::uint64_t own_cluster = 7;
 
 void expect(bool condition, const std::string& what) {
   if (!condition)
@@ -61,8 +62,14 @@ public:
     begin();
   }
 
-  durable_state open(partition_id partition) {
-    return machine_.full ? ask<durable_state>(machine_.full, get_durable_index{partition}) : durable_state{};
+  durable_state open(partition_id partition, std::uint64_t cluster = own_cluster) {
+    if (!machine_.full)
+      return {};
+    auto stored = ask<durable_state>(machine_.full, get_durable_index{partition, cluster});
+    expect(stored.cluster == own_cluster || (!stored.index && stored.cluster == cluster),
+           "durable_state::cluster is " + std::to_string(stored.cluster)
+             + ": store the first get_durable_index::cluster with the data, and always return that one");
+    return stored;
   }
 
   [[nodiscard]] entry entry_at(std::uint64_t number) const {
@@ -221,6 +228,8 @@ void a_restart_continues(const fixture& env) {
          "entries that a restart delivers again get other results: a state machine that skips the entries that it has "
          "stored must be a full_state_machine");
   expect(one.state() == before, "after a restart and the missing entries, the responses differ");
+  one.restart();
+  one.open(first, own_cluster + 1); // a state machine that echoes the id would accept any directory
 }
 
 void a_snapshot_copies_the_state(const fixture& env) {

@@ -417,8 +417,8 @@ struct restore_request {
 ///
 /// On first start, state machines receive the exported states as `import_state` and later entries as `apply_entries`
 /// with `restored`. Indexes continue far above the old ones, so an exported state replaces any data left over from the
-/// old cluster. If the backup has the whole log instead, delete that data first. Client sessions are preserved, so
-/// retries are still deduplicated.
+/// old cluster. If the backup has the whole log instead, a partition does not start with such data. Client sessions are
+/// preserved, so retries are still deduplicated.
 failure_or<backup_report> restore_offline(const wal_factory& log, const restore_request& request);
 
 } // namespace kommander

@@ -156,8 +156,8 @@ struct durable_state {
   /// Entries up to here are not replayed; 0 means no state. Must not be below any index reported or imported earlier.
   /// Otherwise the log may lack the entries in between, and the partition will not start on this node.
   log_index index;
-  /// The `get_durable_index::cluster` received while the state was empty, persisted with the state. It keeps the
-  /// partition from starting with another cluster's data. 0 disables the check.
+  /// The cluster id that is stored with the state. If there is none or it is 0, store and return
+  /// `get_durable_index::cluster`. The partition does not start without it, or with another cluster's data.
   std::uint64_t cluster = 0;
   std::uint64_t state_bytes = 0; ///< Approximate state size, or 0 if unreported. Report 1 for an empty state.
   /// Directory of the state machine's files, if any. The node stops accepting proposals before that disk fills up.

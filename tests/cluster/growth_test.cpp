@@ -86,7 +86,7 @@ divisible_state_machine::behavior_type sized_machine(divisible_state_machine::po
     [](const machine_query&) { return machine_response{}; },
     [=](const get_durable_index& x) {
       const auto& own = data(x.partition);
-      return durable_state{own.index, 0, own.total(), {}, stored_results{}, own.middle()};
+      return durable_state{own.index, x.cluster, own.total(), {}, stored_results{}, own.middle()};
     },
     [=](const export_state& x) { return data(x.partition).give({}); },
     [](const end_export&) {},

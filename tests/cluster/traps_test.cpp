@@ -230,6 +230,20 @@ CAF_TEST(a proposal with a rejected payload fails and shows the result of each p
   CAF_CHECK_EQUAL(x.pieces_of("apples"), "7");
 }
 
+CAF_TEST(a state machine that does not store its cluster id is found) {
+  test::temporary_directory directory{true};
+  auto start = [&](caf::actor_system& home, std::size_t number) {
+    auto path = directory / ("data/" + std::to_string(number));
+    if (auto saved = test::saved_map::read(path + "/partition-1")) {
+      saved->cluster = 0;
+      saved->write(path + "/partition-1");
+    }
+    return test::spawn_map<stock>(home, {.directory = path, .save_every = 10});
+  };
+  auto clear = [&] { std::filesystem::remove_all(directory / "data"); };
+  CAF_CHECK(contains(violations_of(start, clear), "durable_state::cluster is 8"));
+}
+
 CAF_TEST(a plain state machine that skips its stored entries is found) {
   std::map<std::size_t, std::shared_ptr<log_index>> stored;
   auto start = [&](caf::actor_system& system, std::size_t number) -> machine_handle {

@@ -198,10 +198,11 @@ inline divisible_state_machine::behavior_type map_machine(divisible_state_machin
         std::filesystem::create_directories(options.directory);
       auto found = saved_map::read(own.path);
       own.now = found.value_or(own.now);
+      if (own.now.cluster == 0)
+        own.now.cluster = x.cluster;
       own.durable = own.now.index;
       map_partition::load(*own.rules, own.now.pairs);
-      return durable_state{own.durable, found ? found->cluster : 0, own.now.pairs.size(), options.directory,
-                           own.now.results};
+      return durable_state{own.durable, own.now.cluster, own.now.pairs.size(), options.directory, own.now.results};
     },
     [=](const apply_entries& x) { return all->at(x.partition).apply(x, options.save_every); },
     [=](const machine_query& x) {

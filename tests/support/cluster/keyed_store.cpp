@@ -182,8 +182,10 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     },
     [=](const get_durable_index& x) {
       const auto& own = disk->states[x.partition];
-      return durable_state{
-        .index = own.index, .results = own.rejections, .exports_under_writes = watch->exports_under_writes};
+      return durable_state{.index = own.index,
+                           .cluster = x.cluster,
+                           .results = own.rejections,
+                           .exports_under_writes = watch->exports_under_writes};
     },
     [=](const machine_query& x) {
       const auto& keys = disk->states[x.partition].keys;

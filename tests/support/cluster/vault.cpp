@@ -70,7 +70,7 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
       return watch->apply_time.count() == 0 ? done : respond_after(self, watch->apply_time, done);
     },
     [=](const get_durable_index& x) -> caf::result<durable_state> {
-      durable_state held{.index = disk->states[x.partition].index, .results = stored_results{}};
+      durable_state held{.index = disk->states[x.partition].index, .cluster = x.cluster, .results = stored_results{}};
       return watch->start_time.count() == 0 ? held : respond_after(self, watch->start_time, held);
     },
     no_queries,

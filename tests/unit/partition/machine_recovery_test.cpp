@@ -12,7 +12,8 @@ namespace {
 
 /// A replica of cluster 7, formerly 6, with a log that is compacted up to entry 5.
 struct fixture : test::copying_replica {
-  explicit fixture(durable_state durable) : copying_replica{{n1, n2, n3}, compacted} {
+  explicit fixture(durable_state durable, void (*prepare)(partition_parts&) = compacted)
+    : copying_replica{{n1, n2, n3}, prepare} {
     script->durable = std::move(durable);
     run([&] { part.begin(); });
   }
@@ -35,7 +36,7 @@ struct fixture : test::copying_replica {
 } // namespace
 
 CAF_TEST(delivery begins if the state machine holds the compacted entries) {
-  for (std::uint64_t cluster : {0, 6, 7}) {
+  for (std::uint64_t cluster : {6, 7}) {
     fixture x{{log_index{5}, cluster}};
     CAF_CHECK(x.replica.is_running() && x.machine.restored());
   }
@@ -49,4 +50,17 @@ CAF_TEST(a state machine that lacks compacted entries stops the partition) {
 CAF_TEST(a state machine of another cluster stops the partition) {
   fixture x{{log_index{5}, 8}};
   CAF_CHECK(x.replica.failure().find("has data of cluster") != std::string::npos && !x.machine.is_delivering());
+}
+
+CAF_TEST(a state machine that names no cluster stops the partition even while it is empty) {
+  for (auto index : {log_index{}, log_index{5}}) {
+    fixture x{{index}, [](partition_parts& own) { own.cluster = 7; }};
+    CAF_CHECK(x.replica.failure().find("durable_state::cluster is 0") != std::string::npos);
+    CAF_CHECK(!x.machine.is_delivering());
+  }
+}
+
+CAF_TEST(a node that has no cluster yet rejects the data of any cluster) {
+  fixture x{{log_index{5}, 8}, [](partition_parts&) {}};
+  CAF_CHECK(x.replica.failure().find("belongs to no cluster") != std::string::npos && !x.machine.is_delivering());
 }

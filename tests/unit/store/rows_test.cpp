@@ -519,3 +519,14 @@ CAF_TEST(rows that stay due get a growing backoff and delay no others) {
     CAF_CHECK(work.is_stuck && x.now > 20s);
   }
 }
+
+CAF_TEST(rows from before the node knew its cluster belong to the first one that it names) {
+  direct_store x;
+  x.open(one, 0);
+  x.apply(1, {put("a", "1")});
+  x.restart();
+  CAF_CHECK_EQUAL(x.open(one, 7).cluster, 7u);
+  x.apply(1, {put("a", "2")});
+  x.restart();
+  CAF_CHECK_EQUAL(x.open(one, 8).cluster, 7u);
+}
