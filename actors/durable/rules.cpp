@@ -79,6 +79,7 @@ store_rules make_rules(std::shared_ptr<const application> app) {
                     .version = rules_version,
                     .apply = apply_entry,
                     .group_of = group_of,
+                    .groups_version = 1,
                     .deadlines_are_dates = true};
   rules.query = [app = std::move(app)](const machine_query& request, const partition_rows& rows) {
     if (request.payload.view() == time_query)

@@ -9,8 +9,8 @@ namespace kommander::row_storage {
 namespace {
 
 // The key byte that follows the partition prefix.
-constexpr char first_slot = '0', second_slot = '1', size_table = 'g', head_record = 'h', result_table = 'r',
-               prefix_end = '\x7f';
+constexpr char first_slot = '0', second_slot = '1', groups_record = 'c', size_table = 'g', head_record = 'h',
+               result_table = 'r', prefix_end = '\x7f';
 
 /// While applying entries, buffered changes are written out at this size.
 constexpr std::size_t buffered_bytes_max = std::size_t{4} << 20;
@@ -27,6 +27,12 @@ constexpr std::size_t erasure_rows_max = 16'384;
 
 /// Number of redactions that a replica proposes at a time.
 constexpr std::size_t redactions_max = 256;
+
+/// The `store_rules::groups_version` of a partition without a record for it, as release 0.10 has left them.
+constexpr std::uint32_t implied_groups_version = 1;
+
+/// As `partition_head::size_weight`, makes the next write replace all size records.
+constexpr std::uint64_t outdated_sizes_weight = UINT64_MAX;
 
 template <class T>
 T decode_or_fail(std::string_view record, const char* what) {
@@ -58,6 +64,34 @@ void subtract_range(size_changes& changes, hash_range keys, const size_histogram
     else
       from.iterate_rows(concat_key(part.first), concat_key(part.last + 1), subtract, bulk_read_options());
   }
+}
+
+/// True if another `group_of` may have produced the stored counts.
+bool needs_recount(const size_histogram& stored, std::uint32_t groups_version, const store_rules& rules) {
+  if (!rules.group_of)
+    return !stored.counts().empty();
+  if (stored.counts().empty() && stored.total() > 0) // the earlier rules may have had no groups
+    return true;
+  return rules.groups_version == 0 || rules.groups_version != groups_version;
+}
+
+/// Keeps the stored sizes, which verify this scan like any other.
+size_histogram recount(const size_histogram& stored, const slot& from, const store_rules& rules) {
+  size_histogram counted;
+  for (const auto& [bucket, content] : stored.buckets()) {
+    bucket_delta found;
+    auto add = [&](std::string_view row_key, const row_body& body) {
+      found.size += static_cast<std::int64_t>(body.size_at(row_key));
+      found.count(rules, row_key.substr(hash_bytes), body.listed, 1);
+      return true;
+    };
+    auto keys = hashes_of(bucket);
+    from.iterate_rows(concat_key(keys.first), concat_key(keys.last + 1), add, bulk_read_options());
+    if (found.size != content.size)
+      throw_corruption("list of sizes");
+    counted.set(counted.after({{bucket, std::move(found)}}));
+  }
+  return counted;
 }
 
 std::uint64_t size_after(std::uint64_t size, const size_changes& changes) {
@@ -102,6 +136,12 @@ void partition_store::load() {
   auto record = db_.get(prefix_ + head_record);
   auto head = record ? decode_or_fail<partition_head>(*record, "partition head") : partition_head{};
   auto sizes = read_sizes(head.size_records);
+  auto groups = db_.get(prefix_ + groups_record);
+  loaded_groups_version_ = groups ? decode_or_fail<std::uint32_t>(*groups, "groups version") : implied_groups_version;
+  if (needs_recount(sizes, loaded_groups_version_, shared_->rules)) {
+    sizes = recount(sizes, slot_at(head.uses_second_slot), shared_->rules);
+    head.size_weight = outdated_sizes_weight; // not written now, because the disk may be full
+  }
   result_records_.clear();
   db_.iterate(results_key(head.results_after + 1), prefix_ + prefix_end, [&](std::string_view key, auto) {
     result_records_.emplace_back(read_big_endian<std::uint64_t>(key.substr(prefix_.size() + 1)));
@@ -180,6 +220,9 @@ void partition_store::add_sizes(rocksdb::WriteBatch& batch, partition_head& next
     whole.insert(whole.end(), changed.begin(), changed.end());
     next.size_records = 0;
     next.size_weight = 0;
+    auto version = shared_->rules.group_of ? shared_->rules.groups_version : implied_groups_version;
+    if (version != implied_groups_version || version != loaded_groups_version_)
+      require_ok(batch.Put(prefix_ + groups_record, encode(version).view()));
   }
   const auto& record = rewrites_all ? whole : changed;
   require_ok(batch.Put(sizes_key(next.size_records++), encode(record).view()));
@@ -190,7 +233,7 @@ void partition_store::write(rocksdb::WriteBatch& batch, partition_head next, con
   require_invariant(next.applied >= head_.applied || next.uses_second_slot != head_.uses_second_slot,
                     "only a snapshot lowers the applied index of the store");
   auto sizes = sizes_.after(summary.sizes);
-  if (!sizes.empty())
+  if (!sizes.empty() || next.size_weight == outdated_sizes_weight)
     add_sizes(batch, next, sizes_, sizes);
   require_ok(batch.Put(prefix_ + head_record, encode(next).view()));
   auto first_sync = db_.write(batch);

@@ -138,7 +138,8 @@ private:
   bool is_loaded_ = false;
   partition_head head_;
   size_histogram sizes_;
-  std::deque<log_index> result_records_; ///< Last log index in each result record.
+  std::uint32_t loaded_groups_version_ = 0; ///< Of the counts that `load` has found.
+  std::deque<log_index> result_records_;    ///< Last log index in each result record.
   std::vector<unsynced_writes> unsynced_writes_;
   log_index durable_index_;
   std::optional<snapshot_import> import_;

@@ -139,3 +139,32 @@ CAF_TEST(rows of groups beyond the limits count under the empty name and stop no
   x.apply(1, {plain_row(std::string(row_group_bytes_max, 'g') + "/")});
   CAF_CHECK((x.counts() == row_counts{{"7", 1}, {std::string(row_group_bytes_max, 'g'), 1}}));
 }
+
+CAF_TEST(counts follow each release that adds or changes or removes the groups) {
+  auto ungrouped = script_rules();
+  ungrouped.group_of = {};
+  direct_store x{ungrouped};
+  x.apply(key_hash_max, {put("first", "")});
+  std::uint32_t rows = 1;
+  const std::pair<std::string, std::uint32_t> releases[] = {{"a", 1}, {"b", 0}, {"c", 0}, {"a", 1},
+                                                            {"d", 2}, {"", 2},  {"d", 2}};
+  for (const auto& release : releases) {
+    const auto& group = release.first;
+    auto calls = std::make_shared<int>();
+    auto rules = ungrouped;
+    rules.groups_version = release.second;
+    if (!group.empty())
+      rules.group_of = [group, calls](std::string_view, bool) {
+        ++*calls;
+        return group;
+      };
+    auto expected = [&] { return group.empty() ? row_counts{} : row_counts{{group, rows}}; };
+    x.restart_with(rules);
+    CAF_CHECK(x.counts() == expected());
+    x.apply(++rows << 20, {put("next", "")});
+    x.restart();
+    *calls = 0;
+    CAF_CHECK(x.counts() == expected());
+    CAF_CHECK_EQUAL(*calls > 0, rules.groups_version == 0);
+  }
+}

@@ -27,6 +27,11 @@ public:
     shared = std::make_shared<row_storage::shared_store>(store_options{directory / "store", memory_bytes_}, rules_);
   }
 
+  void restart_with(store_rules rules) {
+    rules_ = std::move(rules);
+    restart();
+  }
+
   row_storage::partition_store& at(partition_id id = one) {
     auto& own = partitions_.try_emplace(id, shared, id).first->second;
     own.load();
