@@ -54,8 +54,10 @@ void row_changes::iterate(const std::string& first, const std::string& end, cons
   base_.iterate_rows(first, end, [&](std::string_view row_key, const row_body& stored) {
     visit_changes_before(row_key);
     auto is_replaced = next != rows_.end() && next->first == row_key && next->second.pending.is_set;
-    if (keep_going && !is_replaced)
+    if (keep_going && !is_replaced) {
       keep_going = visit(row_key, stored);
+      next = rows_.upper_bound(row_key); // the visitor may have changed rows
+    }
     return keep_going;
   });
   visit_changes_before(end);

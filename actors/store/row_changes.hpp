@@ -67,7 +67,7 @@ private:
   tracked_row& track(const std::string& row_key, const std::optional<row_body>& stored);
 
   slot base_;
-  std::map<std::string, tracked_row> rows_; ///< By row key.
+  std::map<std::string, tracked_row, std::less<>> rows_; ///< By row key.
   std::vector<std::pair<tracked_row*, change>> undo_;
   std::size_t memory_usage_ = 0;
 };

@@ -50,7 +50,7 @@ struct name_range {
   std::string end = {};    ///< Exclusive upper bound; empty for none.
 };
 
-/// Called for each row; returns false to stop the scan. It must not modify rows.
+/// Called for each row; returns false to stop the scan. If it changes rows, the scan sees the changes to later names.
 using row_visitor = std::function<bool(const row&)>;
 
 /// The rows of one key hash, valid during one call of the rules. Disk errors throw; let them propagate.

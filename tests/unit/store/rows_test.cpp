@@ -530,3 +530,28 @@ CAF_TEST(rows from before the node knew its cluster belong to the first one that
   x.restart();
   CAF_CHECK_EQUAL(x.open(one, 8).cluster, 7u);
 }
+
+CAF_TEST(a scan that changes rows has one result however a replica batches its entries) {
+  auto rules = script_rules();
+  rules.apply = [](const entry& next, entry_rows& rows) {
+    if (next.index == log_index{1})
+      return run_script(next, rows);
+    std::string seen;
+    rows.scan({}, [&](const row& found) {
+      seen += text_of(found);
+      if (found.name == "b") {
+        for (const auto* name : {"a", "b", "c", "e"})
+          rows.put({name, bytes{"new"}});
+        rows.erase("d");
+      }
+      return true;
+    });
+    return bytes{std::move(seen)};
+  };
+  direct_store x{rules};
+  const script fill{put("b", "old"), put("d", "old"), put("e", "old")};
+  x.apply(1, fill);
+  CAF_CHECK_EQUAL(x.said(1, {}), "b=old c=new e=new ");
+  auto together = x.at(two).handle(apply_entries{two, {entry_of(1, 1, fill), entry_of(2, 1, {})}});
+  CAF_CHECK(together.results.at(0).response.view() == "b=old c=new e=new ");
+}
