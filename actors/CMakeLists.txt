@@ -78,6 +78,11 @@ kommander_module(kv_common USES common PART_OF kv # the client works without Roc
          kv/rules.cpp kv/watch.cpp)
 target_link_libraries(kommander_kv_common PRIVATE nlohmann_json::nlohmann_json)
 
+kommander_module(durable_trim USES common # these two also without RocksDB, for check_value_schema
+  ACTORS durable/schema/trim.cpp)
+kommander_module(durable_schema USES common COLD
+  ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
+
 if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
 endif()
@@ -101,10 +106,8 @@ kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(durable_access USES common
-  ACTORS durable/schema/trim.cpp durable/client/batcher_core.cpp durable/client/batcher_actor.cpp
+  ACTORS durable/client/batcher_core.cpp durable/client/batcher_actor.cpp
          durable/client/wait_core.cpp durable/spawn_durable.cpp)
-kommander_module(durable_schema USES common COLD
-  ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
          durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)

@@ -766,6 +766,9 @@ namespace detail {
 failure_or<schema_report> check_schema(const std::vector<durable_type>& types, const std::string& path,
                                        const durable_options& options, schema_file mode);
 
+failure_or<schema_report> check_value_schema(const std::vector<shape::part>& structs, const std::string& path,
+                                             schema_file mode);
+
 /// Overrides for the test kit and for disk and transport tests.
 struct durable_setup {
   std::string directory = {};    ///< Directory of the store.
@@ -835,6 +838,16 @@ template <class... Types>
                                                                              const durable_options& options = {},
                                                                              schema_file mode = schema_file::check) {
   return detail::check_schema(detail::describe_all<Types...>(), path, options, mode);
+}
+
+/// Like `check_schema`, for the structs that a state machine or client passes to `encode`, and all types within them
+/// (include/reference/encoding.md). Fails with `schema_conflict` if this release would misread the bytes of an earlier one.
+template <detail::has_fields... Structs>
+[[nodiscard]] failure_or<schema_report> check_value_schema(const std::string& path,
+                                                           schema_file mode = schema_file::check) {
+  static_assert(sizeof...(Structs) > 0, "list the structs: check_value_schema<transfer, receipt>(path)");
+  return detail::check_value_schema(
+    {detail::shape::part{kommander_type_name(detail::fields_of<Structs>{}), detail::shape_of<Structs>}...}, path, mode);
 }
 
 /// Makes a crash in a handler or effect suspend its actor at the next start (include/reference/durable-supervision.md).

@@ -18,8 +18,8 @@
 #include "kommander/types.hpp"
 
 /// Makes a struct encodable. Place it after the struct, in the same namespace, and list every member; omitting one is a
-/// compiler error. Fields are encoded in the listed order, so append new ones. The struct must be default-constructible
-/// and have at most 64 members, all public.
+/// compiler error. Fields are encoded in the listed order, so append new ones; `check_value_schema` verifies that.
+/// The struct must be default-constructible and have at most 64 members, all public.
 #define KOMMANDER_FIELDS(type, ...) KOMMANDER_FIELDS_AS(type, #type, __VA_ARGS__)
 
 /// `KOMMANDER_FIELDS` for a renamed struct, which keeps its first name in stored data, the schema and HTTP paths:

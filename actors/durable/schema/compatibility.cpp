@@ -243,6 +243,13 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
     }
     copier.copy(title);
     auto name = name_in_title(title);
+    if (title.starts_with("value ")) {
+      comparison.conflicts.push_back(
+        fmt::format("The struct {0} is no longer listed, but its data may remain: list it, or "
+                    "declare a rename with KOMMANDER_FIELDS_AS(new_name, \"{0}\", ...)",
+                    name));
+      continue;
+    }
     auto goes_with_actor =
       title.starts_with("message ") && !release.sections.contains("actor " + name.substr(0, name.find('.')));
     if (!goes_with_actor && !release.retired.contains(name))

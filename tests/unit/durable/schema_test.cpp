@@ -471,6 +471,19 @@ CAF_TEST(the name hashes of an adopted state still reveal a moved field) {
   CAF_CHECK(add_with_first_field("sum") == status::success);
 }
 
+CAF_TEST(a schema file protects the structs that an application encodes itself) {
+  test::temporary_directory directory;
+  auto path = directory / "values.schema";
+  CAF_CHECK(check_value_schema<one>(path).error().code == status::not_found);
+  CAF_CHECK(check_value_schema<one>(path, schema_file::update).ok());
+  CAF_CHECK(conflicts(check_value_schema<preset>(path), "the new field box.b"));
+  CAF_CHECK(check_value_schema<two>(path, schema_file::update).ok());
+  CAF_CHECK(conflicts(check_value_schema<swapped>(path, schema_file::update), "restore the order"));
+  CAF_CHECK(conflicts(check_value_schema<crate>(path), "box is no longer listed"));
+  CAF_CHECK((check_value_schema<crate, two>(path).value().is_outdated));
+  CAF_CHECK((check_value_schema<two, swapped>(path).error().code == status::invalid_argument));
+}
+
 CAF_TEST(a schema file gives the same verdicts without a cluster) {
   test::temporary_directory directory;
   auto path = directory / "bank.schema";
