@@ -14,6 +14,44 @@
 
 using namespace process_test;
 
+/// A later release of the clerk. It has appended fields with non-zero defaults, as Kommander 0.10 allowed.
+namespace appended {
+
+using archived::get_journal;
+
+struct note {
+  std::string text;
+  std::string ending = "!";
+};
+KOMMANDER_FIELDS(note, text, ending)
+
+struct spend_allowance {};
+KOMMANDER_FIELDS(spend_allowance)
+
+struct clerk {
+  std::string journal;
+  std::string verdict;
+  std::int64_t ticks = 0;
+  kommander::table<std::string, std::string> files;
+  std::int64_t allowance = 500;
+
+  std::string on(const note& message) {
+    return journal += message.text + message.ending;
+  }
+
+  std::int64_t on(const spend_allowance&) {
+    return std::exchange(allowance, 0);
+  }
+
+  std::string on(const get_journal&) const {
+    return journal;
+  }
+};
+KOMMANDER_FIELDS(clerk, journal, verdict, ticks, files, allowance)
+KOMMANDER_DURABLE(clerk, note, spend_allowance, get_journal)
+
+} // namespace appended
+
 namespace {
 
 using archived::clerk;
@@ -325,6 +363,12 @@ void check_journals(clerk_node& node) {
     CAF_CHECK_EQUAL(name + ": " + node.journal(name), name + ": " + expected);
 }
 
+void restore_clerks(const temporary_directory& scratch) {
+  unpack_archive("actors-backup-2", scratch / "backup");
+  run_to_success({ctl_path(), "backup", "restore", scratch / "backup",
+                  fmt::format("n1@{}:{}", own_address(), next_port()), "--data-dir", scratch / "data"});
+}
+
 void finish_open_work(const std::string& directory) {
   clerk_node node{directory};
   CAF_CHECK_EQUAL(node.open_work(), archived_work);
@@ -362,8 +406,34 @@ CAF_TEST(open work of release 0 10 completes exactly once from the log) {
 
 CAF_TEST(open work of release 0 10 completes exactly once from a backup) {
   temporary_directory scratch;
-  unpack_archive("actors-backup-2", scratch / "backup");
-  run_to_success({ctl_path(), "backup", "restore", scratch / "backup",
-                  fmt::format("n1@{}:{}", own_address(), next_port()), "--data-dir", scratch / "data"});
+  restore_clerks(scratch);
   finish_open_work(scratch / "data");
+}
+
+CAF_TEST(a backup of release 0 10 gets the defaults of the fields that were appended since) {
+  temporary_directory scratch;
+  restore_clerks(scratch);
+  auto settings = kommander::raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = scratch / "data";
+  settings.host = own_address();
+  kommander::durable_options options;
+  options.retired = {"clerk.task",     "clerk.tick", "clerk.review", "clerk.get_verdict",
+                     "clerk.get_file", "parcel",     "telegram"};
+  for (auto allowance : {500, 0}) { // after the restart, the stored 0 must not read as the default
+    kommander::application_config config;
+    caf::actor_system system{config};
+    auto node = required(kommander::spawn_durable<appended::clerk>(system, settings, options));
+    auto ask = [&](const std::string& name, const auto& message) {
+      return required(kommander::call(node.actor<appended::clerk>(name), message));
+    };
+    // The backup has all former fields of the keeper, but only the first one of the workflow.
+    CAF_CHECK_EQUAL(ask("keeper", appended::spend_allowance{}), allowance);
+    CAF_CHECK_EQUAL(ask("workflow", appended::spend_allowance{}), allowance);
+    CAF_CHECK_EQUAL(ask("keeper", archived::get_journal{}), "old once");
+    CAF_CHECK_EQUAL(ask("workflow", archived::get_journal{}), "old review");
+    CAF_CHECK(eventually([&] { return ask("stuck timer", archived::get_journal{}) == "due!"; }));
+    CAF_CHECK(eventually([&] { return ask("stuck 1", archived::get_journal{}) == "one!two!"; }));
+    CAF_CHECK(kommander::call(node.node(), kommander::stop{}).ok());
+  }
 }
