@@ -8,6 +8,7 @@
 
 #include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/real_time.hpp"
 #include "actors/common/times.hpp"
 #include "actors/routing/client_core.hpp"
 #include "actors/routing/connector_actor.hpp"
@@ -660,7 +661,7 @@ failure_or<done> check(const client_config& config) {
 failure_or<client_actor> spawn_client(caf::actor_system& system, client_config config) {
   if (auto valid = check(config); !valid)
     return valid.error();
-  if (config.seed == 0)
+  if (config.seed == 0 || is_real_time(system.clock())) // clients with one seed would share their sessions
     config.seed = random_nonzero();
   return client_actor{system.spawn<client_impl>(std::move(config))};
 }

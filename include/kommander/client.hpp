@@ -39,7 +39,7 @@ struct client_config {
   client_security security = {};                      ///< Cluster name and client credentials.
   std::chrono::milliseconds connect_timeout{1000};    ///< Timeout of one connection attempt.
   std::chrono::milliseconds reconnect_delay{200};     ///< Delay between connection attempts.
-  std::uint64_t seed = 0; ///< Seed for session ids; must be unique among all clients. 0 picks a random one.
+  std::uint64_t seed = 0; ///< In virtual time, a distinct seed makes session ids reproducible. Otherwise unused.
   std::chrono::milliseconds roster_interval{1000}; ///< How often to look for new members; at least 1 ms.
   /// Request size limit in bytes, unless all nodes are local. A client port disconnects on a larger request.
   std::size_t request_bytes_max = client_port_limits{}.request_bytes_max;

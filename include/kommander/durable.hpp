@@ -677,7 +677,7 @@ using durable_watch = std::shared_ptr<void>;
 class durable_client {
 public:
   /// `to` is a local `raft_actor` or a `client_actor`; null throws `std::invalid_argument`. The request `timeout` is
-  /// clamped to between 10 ms and 1 h. `seed` must be unique among all clients; 0 picks a random one.
+  /// clamped to between 10 ms and 1 h. `seed` is for tests in virtual time, like `client_config::seed`.
   durable_client(const feed_source& to, std::chrono::milliseconds timeout, std::uint64_t seed = 0);
 
   /// Returns a handle without contacting the cluster. The first message to a name finds a default-constructed object.

@@ -5,6 +5,7 @@
 #include "actors/common/actor_metrics.hpp"
 #include "actors/common/entropy.hpp"
 #include "actors/common/node_local.hpp"
+#include "actors/common/real_time.hpp"
 #include "actors/common/times.hpp"
 #include "actors/durable/bundler.hpp"
 #include "actors/durable/client/wait_core.hpp"
@@ -516,7 +517,9 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
   auto& system = *source->home_system;
   auto wall = std::chrono::system_clock::now().time_since_epoch();
   auto offset = (log_time ? *log_time : wall) - system.clock().now().time_since_epoch();
-  batcher_options options{seed != 0 ? seed : random_nonzero(), timeout, durable_requests_max, durable_request_bytes_max,
+  if (seed == 0 || is_real_time(system.clock())) // clients with one seed would get each other's receipts
+    seed = random_nonzero();
+  batcher_options options{seed, timeout, durable_requests_max, durable_request_bytes_max,
                           std::chrono::duration_cast<time_span>(offset)};
   auto registry = std::make_shared<handle_registry>();
   batcher_handle actor = system.spawn<batcher_impl>(caf::weak_actor_ptr{source.get()}, registry, options);

@@ -342,6 +342,14 @@ CAF_TEST(wrong types and options are rejected before a directory exists) {
   CAF_CHECK(!std::filesystem::exists(config.data_dir));
 }
 
+CAF_TEST(clients with the same seed do not take the requests of each other for retries) {
+  auto bank = start();
+  for (std::int64_t round = 1; round <= 2; ++round) {
+    durable_client client{bank.node(), 30s, 7};
+    CAF_CHECK_EQUAL(call(client.actor<account>("ann"), deposit{1}).value(), round);
+  }
+}
+
 CAF_TEST(a node ends with its last copy and starts again in the same directory) {
   config.http_port = test::next_port(); // its routes must not keep the node
   caf::scoped_actor self{system};
