@@ -1,12 +1,12 @@
 // Moves all leaderships away from a member, for kommanderctl and the HTTP port alike.
+#include "actors/diagnosis/drain.hpp"
+
 #include <algorithm>
-#include <map>
 #include <thread>
 
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/member_text.hpp"
-#include "kommander/administration.hpp"
 #include "kommander/call.hpp"
 
 namespace kommander {
@@ -18,12 +18,6 @@ constexpr std::chrono::seconds drain_call_timeout{30};
 
 constexpr std::chrono::milliseconds drain_retry_delay{200};
 
-/// What a drain has asked of one target so far.
-struct transfer_tally {
-  std::size_t failed = 0;
-  std::size_t succeeded = 0;
-};
-
 /// A transfer to a named peer blocks proposals until that peer has caught up, or until it times out.
 bool is_ready_to_lead(const peer_status& peer) {
   constexpr std::chrono::seconds delay_max{1};
@@ -32,10 +26,10 @@ bool is_ready_to_lead(const peer_status& peer) {
          && peer.silent_for < delay_max && peer.stalled_for < delay_max;
 }
 
-/// Spreads the leaders over the peers that are ready. Without one it returns 0, so that the leader waits for a healthy
-/// voter while it keeps accepting proposals. Unset if no peer may lead.
+} // namespace
+
 std::optional<raft_id> choose_successor(const partition_status& partition, const membership& members,
-                                        std::map<raft_id, transfer_tally>& tallies) {
+                                        std::map<raft_id, transfer_tally> tallies) {
   auto peers = partition.peers;
   std::erase_if(peers, [&](const peer_status& peer) {
     const auto* member = members.roster.find(peer.peer);
@@ -51,8 +45,6 @@ std::optional<raft_id> choose_successor(const partition_status& partition, const
     std::ranges::min_element(peers, {}, [&](const peer_status& peer) { return tallies[peer.peer].succeeded; });
   return best != peers.end() ? best->peer : raft_id{};
 }
-
-} // namespace
 
 failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std::chrono::milliseconds timeout,
                                      const std::function<void(std::size_t)>& on_progress) {

@@ -1,4 +1,5 @@
 // What the console and kommanderctl say before each action.
+#include "actors/diagnosis/drain.hpp"
 #include "kommander/administration.hpp"
 #include "tests/unit/diagnosis/facts.hpp"
 
@@ -142,4 +143,29 @@ CAF_TEST(without a majority no change is possible) {
     for (std::size_t i = 2; i <= static_cast<std::size_t>(kind::cancel); ++i)
       CAF_CHECK_EQUAL(differs(x, {static_cast<kommander::admin_action>(i), n2, p1, p2, 3}, "impossible", "."), "");
   }
+}
+
+CAF_TEST(a drain spreads the leaders over the peers that are ready to lead) {
+  using damage = void (*)(healthy&);
+  const damage obstacles[] = {
+    [](healthy& x) { x.peer(2).votes = false; },
+    [](healthy& x) { x.peer(2).quarantined = true; },
+    [](healthy& x) { x.peer(2).lag = 5000; },
+    [](healthy& x) { x.peer(2).silent_for = 2s; },
+    [](healthy& x) { x.peer(2).stalled_for = 2s; },
+    [](healthy& x) { x.members.dead = {n2}; },
+    [](healthy& x) { x.members.roster.members[1].maintenance = true; },
+    [](healthy& x) { x.members.roster.members[1].read_only = true; },
+  };
+  for (auto obstruct : obstacles) {
+    healthy x;
+    CAF_CHECK(choose_successor(x.replica(1), x.members, {{n2, {.succeeded = 1}}}) == n3);
+    CAF_CHECK(choose_successor(x.replica(1), x.members, {{n3, {.succeeded = 1}}}) == n2);
+    obstruct(x);
+    CAF_CHECK(choose_successor(x.replica(1), x.members, {{n3, {.succeeded = 1}}}) == n3);
+    CAF_CHECK(choose_successor(x.replica(1), x.members, {{n3, {.failed = 1}}}) == raft_id{}); // the leader chooses
+  }
+  healthy two{2};
+  two.members.roster.members[1].maintenance = true;
+  CAF_CHECK(!choose_successor(two.replica(1), two.members, {}));
 }
