@@ -160,3 +160,18 @@ CAF_TEST(untrusted strings cannot control a terminal and a pipe gets the exact v
     CAF_CHECK(run_script(servers, on_terminal) == shown + "\r\n");
   });
 }
+
+CAF_TEST(on a terminal a risky command asks and proceeds only after a yes) {
+  with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
+    auto answer = [&](const std::string& word, int wanted) {
+      return run_script(servers, "echo " + word + " | script -qec 'kommanderctl partition replication 3' /dev/null",
+                        wanted);
+    };
+    for (const auto* word : {"n", ""}) {
+      auto declined = answer(word, 1);
+      CAF_CHECK(contains(declined, "only 1 of the 3 voters") && contains(declined, "[y/N]"));
+      CAF_CHECK(contains(declined, "nothing was changed"));
+    }
+    CAF_CHECK(contains(answer("y", 0), "[y/N]"));
+  });
+}

@@ -285,6 +285,8 @@ CAF_TEST(a rejected command changes no file) {
   tool({"credential", "add", directory, "x", "--permission=read", "--prefix=a/ certificate/", password}, 2);
   tool({"credential", "add", directory, "x", "--permission=monitor", "--prefix=a/", password}, 2);
   tool({"credential", "add", directory, "x", "--permission=read", "--actor=a certificate", password}, 2);
+  tool({"credential", "add", directory, "x", "--permission=monitor", "--inspect", password}, 2);
+  tool({"credential", "add", directory, "admin", "--renew", "--inspect", password}, 2);
   CAF_CHECK(
     contains(tool({"credential", "remove", directory, "admin", "--yes"}, 1), "last credential that administers"));
   CAF_CHECK_EQUAL(contents(), before);
@@ -302,7 +304,11 @@ CAF_TEST(credentials are added and rotated and revoked while the servers run) {
   CAF_CHECK(contains(file("nodes/n2/credentials"), "certificate # by hand\n"));
   CAF_CHECK(sees("clients/shop", {"put", "shop/1", "one", "--json"}, "revision"));
   CAF_CHECK(sees("clients/shop", {"get", "users/ann"}, "shop/"));
+  tool({"credential", "add", directory, "support", "--permission=read", "--inspect", "--proof=token"});
+  CAF_CHECK(eventually([&] { return ask("/metrics", file("clients/support/token")) == 200; }));
   auto listing = tool({"credential", "list", directory, "--json"});
+  CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].may_inspect"), "0");
+  CAF_CHECK_EQUAL(json_at(listing, "$.credentials[7].may_inspect"), "1");
   CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].prefixes[0]"), "shop/");
   CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].actors[0]"), "cart/eu-*");
   auto old = file("clients/prometheus/token");
