@@ -43,7 +43,7 @@ KOMMANDER_INSPECT(leader_result, x.code, x.leader, x.term, x.reason)
 KOMMANDER_INSPECT_WITH(transfer_leadership, (x.timeout), x.partition, x.target)
 KOMMANDER_INSPECT(step_down, x.partition)
 KOMMANDER_INSPECT(reseed, x.partition, x.timeout)
-KOMMANDER_INSPECT(erase_deleted, x.timeout)
+KOMMANDER_INSPECT_WITH(erase_deleted, (x.drop_results), x.timeout)
 KOMMANDER_INSPECT(read_barrier, x.partition, x.policy, x.expected_generation, x.key, x.forward, x.timeout,
                   x.expected_term)
 KOMMANDER_INSPECT(read_result, x.code, x.index, x.leader, x.reason, x.machine_version, x.retry_after)

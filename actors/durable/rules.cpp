@@ -93,7 +93,7 @@ store_rules make_rules(std::shared_ptr<const application> app) {
     return type == removal_type || type == cleanup_type;
   };
   rules.delays_erasure = digest_of_leftover;
-  rules.redact = redact_response;
+  rules.redact = redact_result;
   rules.survives_erasure = describe_stuck_payloads;
   return rules;
 }

@@ -474,7 +474,8 @@ store_rules rules() {
           .apply = rules_detail::apply_entry,
           .query = rules_detail::serve_query,
           .on_deadline = rules_detail::expire_due_rows,
-          .may_use_reserve = rules_detail::may_use_reserve};
+          .may_use_reserve = rules_detail::may_use_reserve,
+          .responses_hold_data = false};
 }
 
 std::vector<event> events_of(const entry& applied) {

@@ -2,6 +2,8 @@
 
 #include <sstream>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/common/entropy.hpp"
 #include "actors/common/strings.hpp"
 #include "kommander/detail/store_health.hpp"
@@ -16,6 +18,12 @@ constexpr time_span erasure_log_interval = std::chrono::seconds{10};
 /// Limit on the erasures that one node drives.
 constexpr std::size_t erasures_max = 16;
 
+/// The format that introduced `erasure_request::pass`.
+constexpr std::uint8_t erasure_format = 3;
+
+constexpr std::string_view outdated_eraser =
+  "runs release 0.10, which overlooks copies of deleted data, and needs an upgrade";
+
 control_result erasure_reply(status code, std::string reason = {}) {
   return {code, {}, {}, std::move(reason)};
 }
@@ -26,11 +34,20 @@ void merge_reply(control_result& sum, const std::string& source, status code, co
     sum = erasure_reply(code, source + ": " + reason);
 }
 
-/// A successful response has a line for each partition with rows that survive the erasure. Replicas report the same line.
+/// A successful response has a line for each kind of survivor in each partition. Replicas report the same lines.
 void collect_survivors(std::set<std::string>& all, const std::string& reason) {
   std::istringstream lines{reason};
   for (std::string line; std::getline(lines, line);)
     all.insert(lines.eof() ? "there are more" : line); // a long response is truncated between nodes
+}
+
+std::string describe_survivors(const std::set<std::string>& all, erasure_pass pass) {
+  const auto* option =
+    pass == erasure_pass::drop_results ? "" : ", with --drop-results (drop_results) to remove results and histories";
+  return fmt::format(
+    "{}. The rest is erased. Retry or delete any stuck messages and effects (kommanderctl actor problems), "
+    "and erase again{}",
+    join_with(all, "; "), option);
 }
 
 } // namespace
@@ -39,8 +56,9 @@ void collect_survivors(std::set<std::string>& all, const std::string& reason) {
 
 struct erasure_driver::run {
   operation_promise promise;
+  erasure_pass last_pass;
   time_point deadline, next_log, next_poll = {};
-  erasure_request request = {};
+  erasure_request request = {.id = 0, .map = {}, .pass = erasure_pass::settle};
   std::set<raft_id> awaited = {}; ///< Members that have not responded in this round.
   control_result round = erasure_reply(status::pending, "it has not begun"); ///< Sum of the other responses.
   std::string blocker = {};                                                  ///< Result of the previous round.
@@ -60,8 +78,9 @@ caf::result<operation_result> erasure_driver::on_request(const erase_deleted& re
   if (!map || !map->roster.version)
     return operation_result{status::restore_in_progress, "this node does not know the members yet; retry later"};
   auto promise = node_.promise<operation_result>();
+  auto last_pass = request.drop_results ? erasure_pass::drop_results : erasure_pass::keep_results;
   runs_.push_back(
-    std::make_shared<run>(run{promise, node_.now() + request.timeout, node_.now() + erasure_log_interval}));
+    std::make_shared<run>(run{promise, last_pass, node_.now() + request.timeout, node_.now() + erasure_log_interval}));
   return promise;
 }
 
@@ -75,9 +94,7 @@ void erasure_driver::tick() {
       return finish(status::errored, x->round.reason + ". Resolve this, and erase again");
     auto is_complete = x->awaited.empty() && x->round.code == status::success && x->request.rewrites_files;
     if (is_complete && !x->survivors.empty())
-      return finish(status::errored,
-                    join_with(x->survivors, "; ")
-                      + ". The rest is erased. Retry or delete these (kommanderctl actor problems), and erase again");
+      return finish(status::errored, describe_survivors(x->survivors, x->last_pass));
     if (is_complete)
       return finish(status::success, {});
     if (x->awaited.empty())
@@ -99,17 +116,25 @@ void erasure_driver::tick() {
 void erasure_driver::poll(const std::shared_ptr<run>& current) {
   auto map = node_.links->map();
   auto& request = current->request;
-  if (current->round.code == status::success)
+  auto all_have_finished = current->round.code == status::success;
+  if (all_have_finished && request.pass == erasure_pass::settle)
+    request = {.id = random_nonzero(), .map = map->version, .pass = current->last_pass};
+  else if (all_have_finished)
     request.rewrites_files = true;
   else if (!request.rewrites_files && request.map != map->version) // deleted data may have moved to a finished replica
-    request = {random_nonzero(), map->version};
-  if (!request.rewrites_files) // the last round of the first phase counts
-    current->survivors.clear();
+    request = {.id = random_nonzero(), .map = map->version, .pass = request.pass};
   current->next_poll = node_.now() + erasure_poll_interval;
   auto& round = current->round = erasure_reply(status::success);
   for (const auto& operation : map->operations)
     if (!request.rewrites_files && !is_over(operation.phase))
       merge_reply(round, "operation " + to_string(operation.id), status::pending, "it is still changing partitions");
+  for (const auto& member : map->roster.members) {
+    auto name = node_.links->short_name(member.id);
+    if (member.format < peer_format_min)
+      merge_reply(round, name, status::pending, "it has not reported its release yet");
+    else if (member.format < erasure_format)
+      merge_reply(round, name, status::errored, fmt::format("it {}", outdated_eraser));
+  }
   if (round.code != status::success)
     return;
   for (const auto& member : map->roster.members) {
@@ -161,6 +186,8 @@ struct local_eraser::rewrite {
 caf::result<control_result> local_eraser::on_request(const erasure_request& request) {
   if (!node_.is_running())
     return stopping<control_result>();
+  if (request.pass == erasure_pass::unknown)
+    return erasure_reply(status::errored, fmt::format("the node that has received the request {}", outdated_eraser));
   if (node_.disk->is_full())
     return erasure_reply(status::disk_full, "its disk is full: " + node_.disk->facts().shortage);
   if (node_.config.compact_every_operations == 0)
@@ -181,20 +208,25 @@ caf::result<control_result> local_eraser::poll_replicas(const erasure_request& r
     return erasure_reply(status::pending, "partition " + to_string(id) + " is starting, leaving or has stopped");
   if (known_.size() > erasures_max * members_max)
     known_.erase(known_.begin()); // almost certainly a finished one. Any other fails or starts over
-  if (known_.emplace(request.id, 0).second)
+  auto is_new = known_.emplace(request.id, 0).second;
+  if (is_new || request.pass > latest_pass_) { // a later pass covers this one only if it does at least as much
     latest_id_ = random_nonzero();
+    latest_pass_ = request.pass;
+  }
   auto promise = node_.promise<control_result>();
   auto sum = std::make_shared<std::pair<control_result, std::size_t>>(erasure_reply(status::success),
                                                                       replicas_.running().size());
   for (const auto& [id, replica] : replicas_.running()) {
     auto on_reply = [promise, sum, name = "partition " + to_string(id)](const operation_result& reply) mutable {
       merge_reply(sum->first, name, reply.code, reply.reason);
-      if (sum->first.code == status::success && !reply.reason.empty())
-        sum->first.reason += name + " has " + reply.reason + "\n";
+      std::istringstream survivors{reply.reason};
+      for (std::string line; sum->first.code == status::success && std::getline(survivors, line);)
+        sum->first.reason += fmt::format("{} has {}\n", name, line);
       if (--sum->second == 0)
         promise.deliver(sum->first);
     };
-    node_.actor->request(replica.actor, caf::infinite, erasure_request{latest_id_, {}})
+    node_.actor
+      ->request(replica.actor, caf::infinite, erasure_request{.id = latest_id_, .map = {}, .pass = latest_pass_})
       .then(on_reply, [on_reply](const caf::error&) mutable {
         on_reply({status::pending, "it has stopped"});
       });

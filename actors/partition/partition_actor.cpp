@@ -90,7 +90,7 @@ public:
       [this](const drain_feeds& x) { return serve<operation_result>(feeds_, x); },
       [this](const feed_timer&) { feeds_.on_timer(); },
       [this](const reseed& x) { return serve<operation_result>(reseed_, x); },
-      [this](const erasure_request& x) { return eraser_.poll(x.id); },
+      [this](const erasure_request& x) { return eraser_.poll(x.id, x.pass); },
     };
   }
 

@@ -69,6 +69,10 @@ public:
   /// Drops the results that no retry can ask for.
   void trim_results();
 
+  void drop_results(const erasable_results& which) {
+    results_.drop(which);
+  }
+
   /// Fills in the original result for a duplicate request. `origin` comes from `entry_outcome::result_of`.
   void explain(const entry_origin& origin, propose_result& result) const;
 

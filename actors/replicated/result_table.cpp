@@ -45,12 +45,12 @@ std::size_t proposal_record::weight() const noexcept {
 void proposal_record::explain(propose_result& result) const {
   if (!is_known(*this)) {
     result.code = status::result_lost;
-    result.reason =
-      size > result_bytes_max
-        ? "the proposal is committed, but the response of the state machine has " + std::to_string(size)
-            + " bytes, and the maximum is " + std::to_string(result_bytes_max) + "; read it with a query"
-        : "the proposal is committed, but its result is no longer known: newer results have evicted it, "
-          "or the state machine has restarted without durable_state::results; check the state with a query";
+    result.reason = size > result_bytes_max
+                      ? "the proposal is committed, but the response of the state machine has " + std::to_string(size)
+                          + " bytes, and the maximum is " + std::to_string(result_bytes_max) + "; read it with a query"
+                      : "the proposal is committed, but its result is no longer known: newer results have evicted it, "
+                        "an erasure has dropped it, or the state machine has restarted without durable_state::results; "
+                        "check the state with a query";
     return;
   }
   if (entries > 1) {
@@ -127,6 +127,22 @@ void result_table::trim(const is_needed& needed, std::size_t max_bytes) {
       mark_lost(next->second);
     }
   trim_threshold_ = 2 * records_.size() + trim_threshold_min;
+}
+
+bool erasable_results::contains(const hlc_timestamp& ticket, const proposal_record& record) const {
+  auto holds_data = [this](const auto& each) { return each.second.rejected || !only_rejections; };
+  return ticket.milliseconds() <= until_ms && std::ranges::any_of(record.results, holds_data);
+}
+
+bool result_table::has_any(const erasable_results& which) const {
+  return std::ranges::any_of(records_, [&](const auto& each) { return which.contains(each.first, each.second); });
+}
+
+void result_table::drop(const erasable_results& which) {
+  for (auto& [ticket, record] : records_)
+    if (which.contains(ticket, record))
+      mark_lost(record);
+  recompute_weight();
 }
 
 void result_table::fill_missing_results(const result_table& other, const is_needed& needed_by_other) {

@@ -41,6 +41,14 @@ struct proposal_record {
   friend bool operator==(const proposal_record&, const proposal_record&) = default;
 };
 
+/// The results that may hold data that an erasure removes.
+struct erasable_results {
+  std::uint64_t until_ms = 0; ///< Latest time of their tickets.
+  bool only_rejections = false;
+
+  [[nodiscard]] bool contains(const hlc_timestamp& ticket, const proposal_record& record) const;
+};
+
 class result_table {
 public:
   /// Limit on the total weight of all responses. Beyond it, the oldest are evicted.
@@ -68,6 +76,11 @@ public:
 
   /// Removes unreferenced records, then evicts the oldest responses down to `max_bytes`.
   void trim(const is_needed& needed, std::size_t max_bytes);
+
+  [[nodiscard]] bool has_any(const erasable_results& which) const;
+
+  /// Evicts these results. Their records stay, so a retry gets `result_lost`.
+  void drop(const erasable_results& which);
 
   /// Fills in unknown results from another table, which covers the tickets selected by `needed_by_other`.
   void fill_missing_results(const result_table& other, const is_needed& needed_by_other);

@@ -96,6 +96,11 @@ template <class Codec>
 void fields(Codec& codec, erasure_request& request) {
   codec.fixed(request.id);
   codec(request.map, request.rewrites_files);
+  auto pass = static_cast<std::uint64_t>(request.pass);
+  codec.since(3, pass);
+  codec.require(pass <= static_cast<std::uint64_t>(erasure_pass::drop_results));
+  if constexpr (Codec::reads)
+    request.pass = static_cast<erasure_pass>(pass);
 }
 
 /// The fields that all replies have.

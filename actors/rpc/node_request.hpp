@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/common/erasure_pass.hpp"
 #include "actors/rpc/application_request.hpp"
 #include "kommander/detail/applied_reads.hpp"
 #include "kommander/partition_map.hpp"
@@ -239,9 +240,10 @@ struct status_report {
 /// Starts or polls one phase of an erasure on the receiving node (actors/node/erasure.md). Since format 2. The response
 /// is `pending`, with the blocker, until the phase is complete.
 struct erasure_request {
-  std::uint64_t id = 0;        ///< Random.
-  map_version map;             ///< The map that all members must have throughout the first phase.
-  bool rewrites_files = false; ///< True in the second phase.
+  std::uint64_t id = 0;                      ///< Random.
+  map_version map;                           ///< The map that all members must have throughout the first phase.
+  bool rewrites_files = false;               ///< True in the second phase.
+  erasure_pass pass = erasure_pass::unknown; ///< Since format 3.
 
   friend bool operator==(const erasure_request&, const erasure_request&) = default;
 };

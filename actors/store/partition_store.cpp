@@ -22,12 +22,6 @@ constexpr std::uint64_t unsynced_entries_max = 50'000;
 /// Number of keys that one `sweep` reads.
 constexpr std::size_t sweep_keys_max = 1024;
 
-/// Number of rows that one `prepare_erasure` finds, and that it checks again. Entries wait meanwhile.
-constexpr std::size_t erasure_rows_max = 16'384;
-
-/// Number of redactions that a replica proposes at a time.
-constexpr std::size_t redactions_max = 256;
-
 /// The `store_rules::groups_version` of a partition without a record for it, as release 0.10 has left them.
 constexpr std::uint32_t implied_groups_version = 1;
 
@@ -383,74 +377,19 @@ due_work partition_store::handle(const find_due& request) {
 // -- erasure --------------------------------------------------------------------------------------------------------
 
 erasure_readiness partition_store::handle(const prepare_erasure& request) {
-  auto rows = active_slot();
   const auto& rules = shared_->rules;
-  auto digest_of = [&](std::string_view row_key) -> std::uint64_t {
-    if (!rules.delays_erasure)
-      return 0;
-    return rules.delays_erasure(row_key.substr(hash_bytes), key_reader{rows, key_hash_of(row_key)});
-  };
-  if (erasure_.id != request.id)
-    erasure_ = {request.id, rules.delays_erasure || rules.redact ? concat_key(table::deadlines) : std::string{}};
-  std::string rest;
-  std::size_t keys = 0;
-  auto collect = [&](std::string_view key, auto) {
-    if (keys++ == erasure_rows_max)
-      rest = key;
-    else if (auto digest = digest_of(row_key_of(key)))
-      erasure_.rows.emplace_back(row_key_of(key), digest);
-    else if (redaction_of(row_key_of(key)))
-      erasure_.unredacted.push_back(row_key_of(key));
-    return rest.empty();
-  };
-  if (!erasure_.scan_from.empty())
-    rows.iterate(erasure_.scan_from, concat_key(table::names), collect, bulk_read_options());
-  erasure_.scan_from = rest;
-  auto& left = erasure_.rows;
-  for (keys = 0; keys < erasure_rows_max && !left.empty() && digest_of(left.back().first) != left.back().second; ++keys)
-    left.pop_back();
-  auto survivors = rules.survives_erasure ? rules.survives_erasure(sizes_.counts()) : std::string{};
-  auto redactions = next_redactions();
-  if (!erasure_.unredacted.empty())
-    return {{},
-            "up to " + std::to_string(erasure_.unredacted.size()) + " rows have yet to be redacted",
-            survivors,
-            std::move(redactions)};
-  if (!rest.empty() || !left.empty())
-    return {
-      {}, "up to " + std::to_string(left.size()) + " rows that may hold deleted data have yet to expire", survivors};
+  auto reply = erasure_.poll(request, active_slot(), rules);
+  reply.responses_hold_data = rules.responses_hold_data;
+  if (rules.survives_erasure)
+    reply.stuck_rows = rules.survives_erasure(sizes_.counts());
   if (needs_sweep() || import_)
-    return {{}, "its store is importing a snapshot, or removing rows that have moved"};
-  left.shrink_to_fit();
-  erasure_.unredacted.shrink_to_fit();
+    reply.blocker = "its store is importing a snapshot, or removing rows that have moved";
+  if (!reply.blocker.empty())
+    return reply;
   erase_results(request.results_kept);
   db_.request_sync();
-  return {report().durable_index, {}, survivors};
-}
-
-std::optional<propose> partition_store::redaction_of(std::string_view row_key) const {
-  if (!shared_->rules.redact)
-    return std::nullopt;
-  auto rows = active_slot();
-  auto proposal = shared_->rules.redact(row_key.substr(hash_bytes), key_reader{rows, key_hash_of(row_key)});
-  if (proposal)
-    proposal->key = request_key::of_hash(key_hash_of(row_key));
-  return proposal;
-}
-
-/// A row stays in the list until this replica has applied its redaction.
-std::vector<propose> partition_store::next_redactions() {
-  auto& left = erasure_.unredacted;
-  std::vector<propose> proposals;
-  auto next = left.end();
-  for (std::size_t i = 0; i < erasure_rows_max && next != left.begin() && proposals.size() < redactions_max; ++i) {
-    --next;
-    if (auto proposal = redaction_of(*next))
-      proposals.push_back(*std::move(proposal));
-    else
-      next = left.erase(next);
-  }
-  return proposals;
+  reply.durable_index = report().durable_index;
+  return reply;
 }
 
 /// Otherwise only the next entry would delete them. The first remaining record may also have some.

@@ -6,11 +6,11 @@
 #include <deque>
 #include <memory>
 
-#include "actors/caf/erasure_messages.hpp"
 #include "actors/store/deadline_scanner.hpp"
 #include "actors/store/exports.hpp"
 #include "actors/store/open_partitions.hpp"
 #include "actors/store/row_changes.hpp"
+#include "actors/store/row_eraser.hpp"
 #include "kommander/encoding.hpp"
 
 namespace kommander::row_storage {
@@ -90,14 +90,6 @@ private:
     export_tally tally = {};
   };
 
-  /// The rows that an erasure waits for; see `store_rules::delays_erasure`.
-  struct erasure_wait {
-    std::uint64_t id = 0;
-    std::string scan_from = {}; ///< Next key in the deadline indexes. Empty once all are scanned.
-    std::vector<std::pair<std::string, std::uint64_t>> rows = {}; ///< Row keys and digests.
-    std::vector<std::string> unredacted = {};                     ///< Row keys; see `store_rules::redact`.
-  };
-
   /// Writes that wait for the same sync.
   struct unsynced_writes {
     std::uint64_t sync = 0;
@@ -126,8 +118,6 @@ private:
   void switch_slots(rocksdb::WriteBatch& batch, log_index index, const latest_times& times, bucket_list last_sizes);
   void publish();
   void discard_import();
-  [[nodiscard]] std::optional<propose> redaction_of(std::string_view row_key) const;
-  std::vector<propose> next_redactions();
   void erase_results(log_index kept);
   applied report();
 
@@ -145,7 +135,7 @@ private:
   std::optional<snapshot_import> import_;
   exports exports_;
   deadline_scanner deadlines_;
-  erasure_wait erasure_;
+  row_eraser erasure_;
 };
 
 } // namespace kommander::row_storage

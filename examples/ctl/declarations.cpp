@@ -379,10 +379,11 @@ private:
       add(monitoring_group, "settings", "Show the settings of a node", show_settings, access_level::administer));
     add(monitoring_group, "check", "Compare the replicas of all partitions. Exit status 1: they differ",
         compare_cluster, access_level::administer);
-    add(object_group, "erase", "Erase deleted data from the files of all members", erase_deleted_data,
-        access_level::administer)
-      .preparse_callback(
-        [&out = out_](std::size_t) { out.timeout = erase_deleted{}.timeout; }); // --timeout overrides it
+    auto& erase = add(object_group, "erase", "Erase deleted data from the files of all members", erase_deleted_data,
+                      access_level::administer);
+    erase.add_flag("--drop-results", out_.drop_results, "Also drop stored results and the contents of actor histories");
+    erase.preparse_callback(
+      [&out = out_](std::size_t) { out.timeout = erase_deleted{}.timeout; }); // --timeout overrides it
   }
 
   void declare_members() {

@@ -132,16 +132,18 @@ void reseed_replica(const options& opts) {
 
 void erase_deleted_data(const options& opts) {
   session cluster{opts.connection};
-  confirm(opts, "All members rewrite their logs and stores, watches lose their history, and the idempotency keys of "
-                "destroyed actors lose their responses. Continue?");
-  auto response = ask_with_progress(cluster, cluster.any_node(), erase_deleted{opts.timeout},
-                                    "erasure: waiting for all members; durable actors need about a minute");
+  std::string effect = "All members rewrite their logs and stores, and watches lose their history.";
+  if (opts.drop_results)
+    effect += " All actor histories lose their contents. After a minute, a retry of any earlier request may get "
+              "result_lost, even with an idempotency key.";
+  confirm(opts, effect + " Continue?");
+  auto response = ask_with_progress(cluster, cluster.any_node(), erase_deleted{opts.timeout, opts.drop_results},
+                                    "erasure: waiting for all members; durable actors need a few minutes");
   if (auto cause = response ? failure_of(*response) : response.error(); cause.code != status::success)
     throw command_exit{exit_status_of(cause.code),
                        "the erasure is incomplete: " + reason_of(cause) + (response ? "" : ". Erase again")};
   print_result(opts, {{"erased", true}},
-               "All members have erased the deleted data from their logs and stores. Backups still have it, and a live "
-               "actor keeps its history and its responses to idempotency keys.");
+               "All members have erased the deleted data from their logs and stores. Backups still have it.");
 }
 
 void drain(const options& opts) {

@@ -102,6 +102,7 @@ struct options {
   std::string reason;
   std::string directory; ///< Directory of a backup.
   bool force = false;
+  bool drop_results = false;
   key_options store;
   actor_options actors;
   directory_options setup;

@@ -108,11 +108,14 @@ struct reseed {
 /// Removes all data that was deleted or overwritten before this request from the files of every member's log and
 /// `row_store`. Any node accepts it. include/reference/erasure.md lists its costs, and what remains.
 ///
-/// Returns `success` only when every member has finished, and no dead letter or stuck message may hold the data.
+/// Returns `success` only when every member has finished, and no stored result or stuck message may hold the data.
 /// Otherwise the reason lists these, or names the node and the blocker, with `proposal_timeout` if the erasure was still
 /// waiting. Some data may then remain, and it is safe to send this again.
 struct erase_deleted {
   std::chrono::milliseconds timeout{600'000}; ///< How long to wait; 1 ms to 24 h.
+  /// Also drops the stored results of all callers: those of sessions, manual proposals and actors' idempotency keys, and
+  /// the contents of actors' histories. Each stays for another minute. A later retry gets `result_lost` and has no effect.
+  bool drop_results = false;
 };
 
 /// A type-erased actor handle. Every handle type converts to it.

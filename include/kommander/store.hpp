@@ -112,6 +112,13 @@ protected:
   ~partition_rows() = default;
 };
 
+/// How to remove a stored result from a row; see `store_rules::redact`.
+struct redaction {
+  std::string description; ///< The kind of row, in the plural and without any data: "keyed responses of order".
+  /// Must be idempotent, because every replica repeats it until it is applied. The store sets its key.
+  propose proposal;
+};
+
 /// The application's logic. It runs on the store's threads, concurrently for several partitions, and must be stateless.
 struct store_rules {
   std::string name;          ///< Application name, up to 64 bytes. The store rejects data written under another.
@@ -137,12 +144,15 @@ struct store_rules {
   /// Selects rows with a deadline that may hold deleted data and will soon be removed. Returns a digest of such a row's
   /// content, and 0 for any other or missing row. `erase_deleted` waits until each of these digests has changed.
   std::function<std::uint64_t(std::string_view name, const key_rows& rows)> delays_erasure = {};
-  /// For a row with a deadline that must stay but holds deleted data, returns the proposal that removes the data. The store
-  /// sets its key. During `erase_deleted`, every replica repeats it until this returns nothing, so it must be idempotent.
-  std::function<std::optional<propose>(std::string_view name, const key_rows& rows)> redact = {};
+  /// Selects rows that record an earlier request or its result, and so may hold a copy of deleted data. Returns nothing
+  /// for any other, missing or redacted row. `erase_deleted` lists these rows and fails, unless it has `drop_results`.
+  std::function<std::optional<redaction>(std::string_view name, const key_rows& rows)> redact = {};
   /// Describes a partition's rows that may hold deleted data, but that only an operator may remove. Unless the result is
   /// empty, `erase_deleted` erases everything else, and then fails with it.
   std::function<std::string(const row_counts& rows)> survives_erasure = {};
+  /// False if `apply` returns only metadata, such as revisions. Of a session's results, `erase_deleted` then considers
+  /// only the rejections.
+  bool responses_hold_data = true;
 };
 
 /// Options of `open_store`.

@@ -104,7 +104,7 @@ std::string audit_text_of(const Request& x, std::string_view name, access_level 
   else if constexpr (std::is_same_v<Request, change_membership>)
     return audit_text(x);
   else if constexpr (std::is_same_v<Request, erase_deleted>)
-    return "erase deleted data";
+    return x.drop_results ? "erase deleted data and drop stored results" : "erase deleted data";
   else if constexpr (std::is_same_v<Request, transfer_leadership>)
     return "transfer the leader of partition " + to_string(x.partition)
            + (x.target ? " to " + node_label(x.target) : "");

@@ -46,6 +46,9 @@ CAF_TEST(an erasure under load leaves no deleted key and is audited) {
     CAF_CHECK(
       process_test::eventually([&] { return servers.output_of(0).find("erase deleted data") != std::string::npos; }));
     CAF_CHECK(tool({"erase", "--yes", "--timeout", "1s"}).says("data may remain")); // too few polls
+    CAF_CHECK(tool({"erase", "--drop-results"}).says("result_lost"));
+    tool({"erase", "--drop-results", "--yes", "--timeout", "1s"});
+    CAF_CHECK(process_test::eventually([&] { return contains(servers.output_of(0), "and drop stored results"); }));
     servers.kill(2);
     CAF_CHECK(tool({"erase", "--yes"}).says("may remain: n3"));
     servers.kill(0);
@@ -54,7 +57,7 @@ CAF_TEST(an erasure under load leaves no deleted key and is audited) {
     user.await_all_ready();
     CAF_CHECK(tool({"get", "live"}).says("stays"));
     CAF_CHECK(process_test::eventually([&] { // the links may still be connecting
-      auto response = web().Post("/v1/erase", "{}", "application/json");
+      auto response = web().Post("/v1/erase", R"({"drop_results": true})", "application/json");
       return response && response->status == 200;
     }));
     CAF_CHECK(tool({"check"}).end == ending{});

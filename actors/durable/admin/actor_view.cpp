@@ -146,7 +146,8 @@ struct item_builder {
     if (x.content)
       set_message({x.message, *x.content}, x.kind == handler_kind::message ? name.actor : x.sender, x.kind);
     else if (x.source != history_source::event)
-      item.content_error = "the history omits messages above " + std::to_string(history_content_bytes_max) + " bytes";
+      item.content_error =
+        "the history omits messages above " + std::to_string(history_content_bytes_max) + " bytes, and erased ones";
     item.status = is_valid(x.code) ? to_string(x.code) : "other";
     std::tie(item.peer, item.error, item.attempts, item.time, item.id, item.outputs_total) =
       std::tie(x.sender, x.reason, x.count, x.time, x.trace_id, x.outputs.total);

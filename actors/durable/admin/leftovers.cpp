@@ -49,16 +49,46 @@ bool is_in_transit(const key_rows& rows, const row_name& message) {
   return !channel || !channel->listed;
 }
 
-/// A key does not name its incarnation. So this covers all keys of an actor whose record remembers a `destroy`, and those
-/// that are older than the record.
-bool may_predate_destroy(const row& key, const std::optional<steady_guard>& guard, const actor_record& record) {
-  if (!record.state || record.incarnation > 0)
-    return true;
-  if (!guard)
-    return false;
-  auto stored_at = *key.deadline - guard->length - guard->length / 64; // see `host_context::retain_key`
-  auto created_at = record.keep_until - 2 * write_set_ttl;
-  return stored_at < created_at;
+/// A message without fields holds no data.
+bool has_fields(const bytes& message) {
+  return !message.empty() && message != encode(std::monostate{});
+}
+
+bool may_hold_data(const actor_response& response) {
+  if (response.code == status::accepted) {
+    auto rest = decode<continuation>(response.payload);
+    return !rest || has_fields(rest->read.payload);
+  }
+  return !response.payload.empty() && response.payload.view() != erased_response;
+}
+
+std::optional<row_change> redact_key(const row& stored) {
+  auto [content, guard] = unpack_guarded(stored.value);
+  auto key = decode<idempotency_row>(content);
+  if (!key || !stored.deadline || !may_hold_data(key->first))
+    return std::nullopt;
+  auto code = is_applied(key->first) ? status::result_lost : key->first.code;
+  idempotency_row redacted{key->digest, {code, bytes{std::string{erased_response}}}};
+  return row_change{.name = stored.name,
+                    .value = pack_guarded({encode(redacted), guard}),
+                    .deadline = std::chrono::floor<millis>(*stored.deadline)};
+}
+
+/// Keeps what happened and when, but no content, no reason and no name of another actor.
+std::optional<row_change> redact_history(const row& stored) {
+  auto original = decode<history_entry>(stored.value);
+  if (!original)
+    return row_change{.name = stored.name, .value = std::nullopt};
+  auto redacted = *original;
+  if (redacted.content && has_fields(*redacted.content))
+    redacted.content.reset();
+  redacted.reason.clear();
+  redacted.sender.reset();
+  for (auto& output : redacted.outputs.first)
+    output.receiver.reset();
+  if (encode(redacted) == encode(*original))
+    return std::nullopt;
+  return row_change{.name = stored.name, .value = encode(redacted)};
 }
 
 } // namespace
@@ -81,26 +111,20 @@ std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
   }
 }
 
-std::optional<propose> redact_response(std::string_view name, const key_rows& rows) {
+std::optional<redaction> redact_result(std::string_view name, const key_rows& rows) {
   auto parts = parse_name(name);
-  if (!parts || parts->kind != row_kind::key)
+  if (!parts || (parts->kind != row_kind::key && parts->kind != row_kind::history))
     return std::nullopt;
   auto stored = rows.get(name);
-  if (!stored || !stored->deadline)
+  if (!stored)
     return std::nullopt;
-  auto [content, guard] = unpack_guarded(stored->value);
-  auto key = decode<idempotency_row>(content);
-  if (!key || key->first.payload.empty() || key->first.payload.view() == erased_response)
+  auto is_key = parts->kind == row_kind::key;
+  auto change = is_key ? redact_key(*stored) : redact_history(*stored);
+  if (!change)
     return std::nullopt;
-  if (!may_predate_destroy(*stored, guard, stored_record(rows, parts->actor)))
-    return std::nullopt;
-  auto code = is_applied(key->first) ? status::result_lost : key->first.code;
-  idempotency_row redacted{key->digest, {code, bytes{std::string{erased_response}}}};
-  row_change change{.name = stored->name,
-                    .value = pack_guarded({encode(redacted), guard}),
-                    .deadline = std::chrono::floor<millis>(*stored->deadline)};
-  cleanup_change if_unchanged{std::move(change), hash64(stored->value.view())};
-  return propose{.type = cleanup_type, .payloads = encode(cleanup_entry{{std::move(if_unchanged)}})};
+  cleanup_change if_unchanged{*std::move(change), hash64(stored->value.view())};
+  return redaction{fmt::format("{} of {}", is_key ? "keyed responses" : "histories", parts->actor.type),
+                   propose{.type = cleanup_type, .payloads = encode(cleanup_entry{{std::move(if_unchanged)}})}};
 }
 
 std::string describe_stuck_payloads(const row_counts& rows) {

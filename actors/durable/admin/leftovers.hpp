@@ -8,8 +8,9 @@ namespace kommander::durable {
 /// For `store_rules::delays_erasure`.
 std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows);
 
-/// For `store_rules::redact`. A destroyed actor's idempotency key loses its response, but still prevents a second run.
-std::optional<propose> redact_response(std::string_view name, const key_rows& rows);
+/// For `store_rules::redact`. Selects the keyed responses and history entries of all actors, because any may quote
+/// deleted data. A redacted key still prevents a second run.
+std::optional<redaction> redact_result(std::string_view name, const key_rows& rows);
 
 /// For `store_rules::survives_erasure`. It counts those of all actors, because a message can hold anyone's data.
 std::string describe_stuck_payloads(const row_counts& rows);

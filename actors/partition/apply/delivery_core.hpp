@@ -167,6 +167,10 @@ public:
     state_.trim_results();
   }
 
+  void drop_results(const erasable_results& which) {
+    state_.drop_results(which);
+  }
+
   /// Adds to a state captured at `index` the results and apply statuses that became known after the capture.
   [[nodiscard]] bytes complete(const bytes& captured, log_index index) const {
     return replicated_state::with_applied_record(state_.with_results(captured),

@@ -1,7 +1,10 @@
 /// A replica's share of an erasure: it removes deleted data from the rows and the log (actors/node/erasure.md).
 #pragma once
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/caf/erasure_messages.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/partition/compaction/log_compactor.hpp"
 #include "kommander/detail/store_health.hpp"
 
@@ -15,30 +18,47 @@ public:
       compactor_{compactor},
       node_{std::move(node)} {}
 
-  /// Advances the erasure with this id. Returns `pending` and the blocker until it is complete, and then
-  /// `success` with the rows that survive it.
-  operation_result poll(std::uint64_t id) {
+  /// Advances the pass with this id. Returns `pending` and the blocker until it is complete, and then
+  /// `success` with a line for each kind of survivor.
+  operation_result poll(std::uint64_t id, erasure_pass pass) {
     if (!replica_.is_running() || machine_.halted())
       return {status::errored, replica_.is_running() ? machine_.halt_error().reason : replica_.check_running()->reason};
     auto has_imported = stage_ > stage::capture && machine_.handles.full && !compactor_.plan.erasure_index();
-    if (!is_waiting_ && (std::exchange(id_, id) != id || has_imported))
+    if (!is_waiting_ && (id != id_ || has_imported)) {
+      id_ = id;
+      pass_ = pass;
       stage_ = stage::barrier;
-    if (id == id_ && stage_ == stage::done)
-      return {status::success, survivors_};
+    }
+    if (id == id_ && (stage_ == stage::settled || stage_ == stage::done))
+      return {status::success, join_with(survivors(), "\n")};
     if (!is_waiting_)
       advance();
-    return {status::pending, survivors_.empty() ? blocker_ : blocker_ + "; it also has " + survivors_};
+    return {status::pending, stuck_rows_.empty() ? blocker_ : blocker_ + "; it also has " + stuck_rows_};
   }
 
 private:
-  enum class stage : std::uint8_t { barrier, rows, capture, log, results, done };
+  /// `erasure_pass::settle` ends at `settled`, which the other passes skip.
+  enum class stage : std::uint8_t { barrier, catch_up, decisions, rows, settled, capture, log, results, done };
+
+  [[nodiscard]] std::set<std::string> survivors() const {
+    auto all = kept_results_;
+    if (!stuck_rows_.empty())
+      all.insert(stuck_rows_);
+    return all;
+  }
 
   void advance() {
     replica_.wake();
     if (stage_ == stage::barrier)
       return await_barrier();
+    if (stage_ == stage::catch_up && machine_.delivery.handled() >= barrier_) {
+      erasable_ = {.until_ms = machine_.state().milliseconds()};
+      stage_ = stage::decisions;
+    }
+    if (stage_ == stage::decisions)
+      await_decisions();
     if (stage_ == stage::rows && machine_.delivery.handled() >= barrier_)
-      ask_store({}, stage::capture);
+      ask_store({}, pass_ == erasure_pass::settle ? stage::settled : stage::capture);
     if (stage_ == stage::capture)
       capture();
     if (stage_ == stage::log)
@@ -48,17 +68,49 @@ private:
   }
 
   void await_barrier() {
-    survivors_.clear();
+    stuck_rows_.clear();
+    kept_results_.clear();
     is_waiting_ = true;
     blocker_ = "it has no leader, or has not caught up with it";
     auto on_result = [this](const read_result& result) {
       is_waiting_ = false;
       barrier_ = result.index;
-      stage_ = stage::rows;
+      stage_ = stage::catch_up;
     };
     ask(&replica_.actor, caf::actor_cast<partition_actor>(replica_.actor.address()),
         read_barrier{replica_.id, read_policy::follower}, on_result,
         [this](const caf::error&) { is_waiting_ = false; });
+  }
+
+  /// Later proposals do not count, so a busy partition passes too.
+  void await_decisions() {
+    const auto& open = machine_.state().tickets().open();
+    if (!open.empty() && open.begin()->first.milliseconds() <= erasable_.until_ms) {
+      blocker_ = fmt::format("the manual proposal {} keeps its payload until it is committed or rolled back",
+                             to_string(open.begin()->first));
+      return;
+    }
+    blocker_ = "its state machine has yet to apply the committed entries";
+    barrier_ = machine_.state().index(); // the decisions have results too
+    grace_ends_at_ = replica_.now() + erasure_grace_period;
+    stage_ = stage::rows;
+  }
+
+  /// Reports or drops the results that the state record would keep. Returns false during their grace period.
+  bool resolve_results() {
+    machine_.delivery.trim_results();
+    if (!machine_.state().results().has_any(erasable_))
+      return true;
+    if (pass_ != erasure_pass::drop_results) {
+      kept_results_.insert("results of sessions or manual proposals");
+      return true;
+    }
+    if (replica_.now() < grace_ends_at_) {
+      blocker_ = "it keeps its results for a minute, so that callers can finish their retries";
+      return false;
+    }
+    machine_.delivery.drop_results(erasable_);
+    return true;
   }
 
   void capture() {
@@ -70,7 +122,8 @@ private:
       return void(stage_ = state.tickets() == ticket_table{} ? stage::done : stage::capture);
     if (machine_.delivery.is_ahead() || replica_.core().log().splits_proposal(state.index()))
       return;
-    machine_.delivery.trim_results();
+    if (!resolve_results())
+      return;
     compactor_.plan.begin_erasure({state.index(), state.encode()}, state.last_delivered());
     stage_ = stage::log;
   }
@@ -95,9 +148,8 @@ private:
     is_waiting_ = true;
     auto on_response = [this, next, erasure = compactor_.plan.erasure_index()](const erasure_readiness& reply) {
       is_waiting_ = false;
-      // A survivor that disappears may live on as a message that the scan has missed, or in the log.
-      if (stage_ == stage::rows && !reply.survivors.empty())
-        survivors_ = reply.survivors;
+      if (stage_ == stage::rows)
+        note_survivors(reply);
       propose_redactions(reply.redactions);
       if (!reply.blocker.empty())
         return void(blocker_ = reply.blocker);
@@ -107,10 +159,18 @@ private:
         compactor_.plan.handled(machine_.delivery.handled(), reply.durable_index);
     };
     auto store = caf::actor_cast<erasable_store>(std::any_cast<caf::actor_addr>(machine_.handles.store->address));
-    machine_.ask<erasure_readiness>(store, prepare_erasure{replica_.id, id_, results_kept}, on_response,
-                                    [=, this](const caf::error& reason) {
+    machine_.ask<erasure_readiness>(store, prepare_erasure{replica_.id, id_, results_kept, pass_, replica_.now()},
+                                    on_response, [=, this](const caf::error& reason) {
                                       on_response({{}, "its store has failed: " + machine_.text_of(reason)});
                                     });
+  }
+
+  void note_survivors(const erasure_readiness& reply) {
+    // A stuck row that disappears may live on as a message that the scan has missed, or in the log.
+    if (!reply.stuck_rows.empty())
+      stuck_rows_ = reply.stuck_rows;
+    kept_results_ = reply.kept_results;
+    erasable_.only_rejections = !reply.responses_hold_data;
   }
 
   /// Followers propose too, because their scan may have found rows that the leader's has not. The next poll retries failures.
@@ -131,11 +191,15 @@ private:
   log_compactor& compactor_;
   caf::weak_actor_ptr node_;
   std::uint64_t id_ = 0;
+  erasure_pass pass_ = erasure_pass::settle;
   stage stage_ = stage::barrier;
   bool is_waiting_ = false; ///< True while a request is pending.
   log_index barrier_;
   std::string blocker_;
-  std::string survivors_;
+  erasable_results erasable_;
+  time_point grace_ends_at_;
+  std::string stuck_rows_;
+  std::set<std::string> kept_results_;
   std::size_t redactions_in_flight_ = 0;
 };
 

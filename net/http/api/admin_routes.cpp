@@ -125,7 +125,7 @@ api_response reseed_replica(const http_services& services, const api_request& re
 }
 
 api_response erase_deleted_data(const http_services& services, const api_request& request) {
-  erase_deleted message;
+  erase_deleted message{.drop_results = request.body.flag("drop_results")};
   if (request.body.has("timeout_ms")) // the limit of other routes is too short to rewrite a store
     message.timeout = std::chrono::milliseconds{request.body.number("timeout_ms", 86'400'000)};
   services.node.ask(message, message.timeout + timeout_margin);
@@ -207,7 +207,7 @@ constexpr builtin_route admin_table[] = {
   admin_route("/v1/members/{name}/drain", drain, timeout_field, "Done", "Transfers all leaderships of a member"),
   admin_route("/v1/members/{name}/maintenance", set_maintenance, "on:flag timeout_ms:number", "Done",
               "Begins or ends the maintenance of a member"),
-  admin_route("/v1/erase", erase_deleted_data, timeout_field, "Done",
+  admin_route("/v1/erase", erase_deleted_data, "drop_results:flag timeout_ms:number", "Done",
               "Erases deleted data from the files of all members"),
   admin_route("/v1/leave", leave, timeout_field, "Done", "Removes this node from the cluster"),
 };

@@ -256,7 +256,11 @@ private:
     };
     for (auto end = now() + 3min; !resume("") || !std::ranges::all_of(names, resume); run_for(1s))
       expect(now() < end, "an account cannot be resumed");
-    sum["erasures"] += await(ask<operation_result>(node(1), erase_deleted{3min}), 4min).code == status::success ? 1 : 0;
+    sum["erasures"] +=
+      await(ask<operation_result>(node(1), erase_deleted{.timeout = 4min, .drop_results = true}), 5min).code
+          == status::success
+        ? 1
+        : 0;
     cut_all_power();
     leader_of(system_partition);
     has_repair_rows_ = true;

@@ -5,6 +5,7 @@
 
 #include <thread>
 
+#include "actors/rpc/node_caller_actor.hpp"
 #include "kommander/testing/durable.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/support/file_search.hpp"
@@ -97,6 +98,12 @@ struct refer {
 };
 KOMMANDER_FIELDS(refer, text)
 
+struct apply_for_card {};
+KOMMANDER_FIELDS(apply_for_card)
+
+struct await_address {};
+KOMMANDER_FIELDS(await_address)
+
 struct customer {
   std::string address;
   table<std::int64_t, std::string> notes;
@@ -112,11 +119,21 @@ struct customer {
     return std::exchange(address, "gone"); // stays in the receipt
   }
 
+  std::string on(const await_address&) const {
+    if (address.empty())
+      throw not_yet{};
+    return address;
+  }
+
+  auto on(const apply_for_card&, context& here) {
+    return here.wait_for(await_address{});
+  }
+
   /// Leaves a dead letter.
   void on(const refer& x, context& here);
 };
 KOMMANDER_FIELDS(customer, address, notes)
-KOMMANDER_DURABLE(customer, enroll, forget, refer)
+KOMMANDER_DURABLE(customer, enroll, forget, refer, apply_for_card, await_address)
 
 void customer::on(const refer& x, context& here) {
   if (here.sender())
@@ -125,8 +142,8 @@ void customer::on(const refer& x, context& here) {
 }
 
 struct customer_cluster : own_disk, testing::basic_durable_cluster {
-  customer_cluster()
-    : basic_durable_cluster{testing::release_of<customer>(), {.log = [root = disk / "log"](std::size_t n) {
+  explicit customer_cluster(const durable_options& application = {})
+    : basic_durable_cluster{testing::release_of<customer>(application), {.log = [root = disk / "log"](std::size_t n) {
                               return small_log("segment", root + std::to_string(n));
                             }}} {}
 
@@ -236,7 +253,7 @@ CAF_TEST(at most 16 erasures run at once and they survive writes and a merge) {
   x.check_replicas();
 }
 
-CAF_TEST(a state machine in memory keeps its log until a checkpoint and a pending ticket survives) {
+CAF_TEST(a state machine in memory keeps its log until a checkpoint and a pending ticket blocks the erasure) {
   cluster_test::test_cluster x{cluster_test::spawn_idle_machine};
   x.start_all();
   CAF_CHECK_EQUAL(erase_on(x, 1), "erased");
@@ -248,10 +265,57 @@ CAF_TEST(a state machine in memory keeps its log until a checkpoint and a pendin
   propose manual{p1, "any", bytes{"undecided"}};
   manual.auto_commit = false;
   auto ticket = x.at_leader(manual).ticket;
-  CAF_CHECK_EQUAL(erase_on(x, 1), "erased");
+  check_blocker(erase_on(x, 1), "partition 1: the manual proposal " + to_string(ticket));
+  auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{});
+  while (!erasure->done()) { // some proposal is always undecided
+    auto previous = std::exchange(ticket, x.at_leader(manual).ticket);
+    x.call(1, rollback_proposal{.partition = p1, .ticket = previous}).value();
+    x.scheduler.run_for(1s);
+  }
+  CAF_CHECK_EQUAL(x.await(erasure).reason, "");
   CAF_CHECK(x.status_of(1).first > written.index);
   x.restart_all();
   CAF_CHECK(x.call(1, commit_proposal{.partition = p1, .ticket = ticket}).ok());
+}
+
+CAF_TEST(the results of sessions and decisions fail an erasure unless it may drop them) {
+  disk_cluster x;
+  x.write({erase("moves")}, key_hash_max);
+  x.write({put("small", marker)});
+  propose read{p1, "script", encode(script{{verb::get, "small"}})};
+  read.key = request_key::of_hash(1);
+  auto manual = read;
+  manual.auto_commit = false;
+  commit_proposal decision{.partition = p1, .ticket = x.at_leader(manual).ticket};
+  x.call(1, decision).value();
+  read.client = client_id{7};
+  read.sequence = 1;
+  auto first = x.at_leader(read);
+  x.write({put("small", "new")});
+  check_blocker(erase_on(x, 1), "partition 1 has results of sessions or manual proposals. The rest is erased");
+  auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{.drop_results = true});
+  x.scheduler.run_for(50s);
+  CAF_CHECK(x.at_leader(read).response == first.response);
+  auto later = read;
+  later.sequence = 2;
+  auto second = x.at_leader(later);
+  CAF_CHECK_EQUAL(x.await(erasure, 2min).reason, "");
+  CAF_CHECK_EQUAL(files_with(x.disk / "", marker), "");
+  x.restart_all();
+  auto retried = x.at_leader(read);
+  CAF_CHECK(retried.code == status::result_lost && retried.index == first.index);
+  CAF_CHECK(x.at_leader(decision).code == status::result_lost);
+  CAF_CHECK(x.at_leader(later).response == second.response);
+  x.check_replicas();
+}
+
+CAF_TEST(a member rejects an erasure that an older release drives) {
+  cluster_test::test_cluster x{cluster_test::spawn_idle_machine};
+  x.start_all();
+  auto member = caf::actor_cast<cafx::typed<control_result(erasure_request)>>(x.node(1));
+  auto reply = x.await(x.ask<control_result>(member, erasure_request{1, {}}));
+  CAF_CHECK(reply.code == status::errored);
+  check_blocker(reply.reason, "needs an upgrade");
 }
 
 CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts nor a name) {
@@ -271,7 +335,7 @@ CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts n
   CAF_CHECK(x.call<customer>("bob", forget{}).value() == "gone");
 }
 
-CAF_TEST(the keys of a destroyed actor lose their responses but still deduplicate) {
+CAF_TEST(keys lose their responses only on request and still deduplicate) {
   customer_cluster x;
   for (const auto* name : {"gone", "back soon", "back later"}) {
     x.call<customer>(name, enroll{marker}).value();
@@ -280,8 +344,15 @@ CAF_TEST(the keys of a destroyed actor lose their responses but still deduplicat
   x.call<customer>("back soon", forget{}).value();
   x.run_for(90s); // the other records expire
   x.call<customer>("back later", forget{}).value();
+  x.call<customer>("back soon", forget{}, {"successor"}).value();
+  check_blocker(erase_on(x, 1, 120s), "has keyed responses of customer. The rest is erased");
+  CAF_CHECK(x.call<customer>("back soon", forget{}, {"successor"}).value() == "gone");
+  x.run_for(60s); // the receipts expire, so the grace period begins at once
+  auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{.drop_results = true});
+  x.run_for(59s);
   x.call<customer>("back later", forget{}, {"new key"}).value();
-  CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
+  CAF_CHECK(x.call<customer>("gone", forget{true}, {"key"}).value() == marker); // copies it into a receipt
+  CAF_CHECK_EQUAL(x.await(erasure, 5min).reason, "");
   CAF_CHECK_EQUAL(x.files_with_marker(), "");
   for (const auto* name : {"gone", "back soon", "back later"}) {
     auto retried = x.call<customer>(name, forget{true}, {"key"});
@@ -303,4 +374,36 @@ CAF_TEST(an erasure fails while a waiting message or a dead letter may hold the 
   x.await(x.ask<operation_result>(x.client(1).inspector(), delete_problem{x.problems().at(0).id}));
   CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
   CAF_CHECK_EQUAL(x.files_with_marker(), "");
+}
+
+CAF_TEST(a dead letter that disappears during an erasure still fails it) {
+  customer_cluster x;
+  x.call<customer>("ann", refer{marker}).value();
+  x.call<customer>("ann", forget{true}).value(); // the erasure waits for its record
+  auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{});
+  x.run_for(5s);
+  x.await(x.ask<operation_result>(x.client(1).inspector(), delete_problem{x.problems().at(0).id}));
+  check_blocker(x.await(erasure, 5min).reason, "has 1 dead letter of customer");
+}
+
+CAF_TEST(a busy actor loses the contents of its history and keys but a workflow keeps its result) {
+  customer_cluster x{durable_options{}.keep_history<customer>(1000)};
+  x.call<customer>("ann", enroll{marker}).value();
+  x.call<customer>("ann", forget{}, {"key"}).value();
+  auto workflow = x.call<customer>("bob", apply_for_card{}, {.key = "card", .wait = 1s});
+  CAF_CHECK(!workflow && workflow.error().code == status::accepted);
+  auto error = erase_on(x, 1, 120s);
+  for (const auto* part : {"histories of customer", "keyed responses of customer", "--drop-results"})
+    check_blocker(error, part);
+  auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{.drop_results = true});
+  for (int i = 0; !erasure->done(); ++i) {
+    x.call<customer>("ann", forget{}, {std::to_string(i)}).value();
+    x.run_for(3s);
+    CAF_CHECK(x.call<customer>("ann", forget{}, {std::to_string(i)}).ok());
+  }
+  CAF_CHECK_EQUAL(x.await(erasure).reason, "");
+  CAF_CHECK_EQUAL(x.files_with_marker(), "");
+  x.call<customer>("bob", forget{}).value();
+  CAF_CHECK(x.call<customer>("bob", apply_for_card{}, {"card"}).value() == "gone");
+  x.check_replicas();
 }
