@@ -48,33 +48,29 @@ private:
     chunk += is_done() ? "\n" : "\n\n";
   }
 
-  /// The slices add up to the text of `json_of`.
   void append_slice(std::string& chunk, const item& large) {
     std::string_view value = large.value;
     if (offset_ == 0) {
-      is_text_ = is_text(value);
-      chunk += R"({"key":)" + to_json_line(large.key);
-      chunk += is_text_ ? R"(,"value":")" : R"(,"value_base64":")";
+      frame_ = frame_of(large);
+      chunk += frame_.before;
     }
     auto end = std::min(offset_ + chunk_bytes, value.size());
-    while (is_text_ && end < value.size() && (value[end] & 0xc0) == 0x80) // within a UTF-8 character
+    while (frame_.is_text && end < value.size() && (value[end] & 0xc0) == 0x80) // within a UTF-8 character
       ++end;
     auto slice = value.substr(offset_, end - offset_);
-    auto quoted = to_json_line(is_text_ ? std::string{slice} : to_base64(slice));
+    auto quoted = to_json_line(frame_.is_text ? std::string{slice} : to_base64(slice));
     chunk.append(quoted, 1, quoted.size() - 2);
     offset_ = end;
     if (end < value.size())
       return;
-    auto other_fields = json_of(large, false);
-    other_fields.erase("key");
-    chunk += "\"," + to_json_line(other_fields).substr(1);
+    chunk += frame_.after;
     offset_ = 0;
   }
 
   watch_update update_;
   std::size_t next_ = 0;   ///< First event that is not complete.
   std::size_t offset_ = 0; ///< Bytes of its value that are encoded.
-  bool is_text_ = false;
+  value_frame frame_;
 };
 
 } // namespace kommander::kv::web

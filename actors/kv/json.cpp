@@ -148,6 +148,21 @@ void append_json(std::string& out, const json& content) {
   }
 }
 
+constexpr const char* text_field = "value";
+constexpr const char* base64_field = "value_base64";
+
+/// Omits the value if `value_field` is null.
+json item_json(const item& found, const char* value_field, std::string value) {
+  json out{{"key", found.key}};
+  out.get_ref<json::object_t&>().reserve(4); // a growing object would copy the value
+  if (value_field != nullptr)
+    out[value_field] = std::move(value);
+  out["revision"] = std::to_string(found.mod_revision.value()); // JavaScript would round the number
+  if (!found.lease.empty())
+    out["lease"] = found.lease;
+  return out;
+}
+
 } // namespace
 
 bool is_text(std::string_view value) {
@@ -156,16 +171,20 @@ bool is_text(std::string_view value) {
 }
 
 json json_of(const item& found, bool with_value) {
-  json out{{"key", found.key}};
-  out.get_ref<json::object_t&>().reserve(4); // a growing object would copy the value
-  if (with_value && is_text(found.value))
-    out["value"] = found.value;
-  else if (with_value)
-    out["value_base64"] = to_base64(found.value);
-  out["revision"] = std::to_string(found.mod_revision.value()); // JavaScript would round the number
-  if (!found.lease.empty())
-    out["lease"] = found.lease;
-  return out;
+  if (!with_value)
+    return item_json(found, nullptr, {});
+  if (is_text(found.value))
+    return item_json(found, text_field, found.value);
+  return item_json(found, base64_field, to_base64(found.value));
+}
+
+value_frame frame_of(const item& found) {
+  auto has_text = is_text(found.value);
+  const auto* field = has_text ? text_field : base64_field;
+  auto line = to_json_line(item_json(found, field, {}));
+  auto opening = to_json_line(field) + ":\""; // cannot occur within a string, whose quotes are escaped
+  auto at = line.find(opening) + opening.size();
+  return {line.substr(0, at), line.substr(at), has_text};
 }
 
 json json_of(const committed& written) {

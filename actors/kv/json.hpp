@@ -18,6 +18,15 @@ json json_of(const item& found, bool with_value = true);
 json json_of(const committed& written);
 json json_of(const lease_info& lease, bool with_keys);
 
+/// The JSON line of an item without the characters of its value, for a stream that inserts them in slices.
+struct value_frame {
+  std::string before;
+  std::string after;
+  bool is_text = false; ///< False if the value needs base64.
+};
+
+value_frame frame_of(const item& found);
+
 /// Serializes to a single line, without a trailing newline.
 std::string to_json_line(const json& content);
 

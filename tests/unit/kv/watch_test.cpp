@@ -473,7 +473,7 @@ CAF_TEST(the chunks of an event stream are small and add up to whole events) {
   for (const auto& value :
        {text, std::string{"small"}, text + '\0', std::string(2 * event_encoder::chunk_bytes, 'x')}) {
     kv::event change;
-    change.current.key = "a/\"";
+    change.current.key = R"(a/"value":"","value_base64":")";
     change.current.value = value;
     change.current.lease = "lease";
     wanted += events.empty() ? "" : "\n";
