@@ -37,6 +37,13 @@ using namespace std::chrono_literals;
 /// File descriptors that are kept back from clients.
 constexpr std::size_t reserved_descriptors = 128;
 
+/// Returns the keep-alive comment that may follow a chunk of an event stream. It must neither split a line nor end an event.
+std::string idle_comment_after(std::string_view chunk) {
+  if (chunk.ends_with("\n\n"))
+    return ": still here\n\n";
+  return chunk.ends_with('\n') ? ": still here\n" : "";
+}
+
 /// Bytes that a connection reads or writes in one turn.
 constexpr std::size_t io_slice_bytes = std::size_t{64} << 10;
 
@@ -211,7 +218,7 @@ public:
     std::size_t body_bytes = 0;
     clock::time_point min_rate_met_at{}; ///< When the upload last met the minimum rate.
     bool is_event_stream = false;        ///< True if the response is an event stream.
-    bool is_within_line = false;         ///< True if the last chunk has ended where a comment would corrupt the stream.
+    std::string idle_comment = idle_comment_after("\n\n");
   };
 
   connection(asio_port& port, tcp::socket socket, const sockaddr_storage& peer);
@@ -659,9 +666,9 @@ void connection::check_timeouts(clock::time_point now) {
     reject({503, status::proposal_queue_full, "this node receives too many large bodies: retry the request later"});
   else if (is_slow || (stage == phase::body && age > limits.body))
     reject(bad_input("the body of the request did not arrive in time", 408));
-  else if (stage == phase::stream && request_->is_event_stream && !request_->is_within_line && out.is_empty()
+  else if (stage == phase::stream && request_->is_event_stream && !request_->idle_comment.empty() && out.is_empty()
            && now - out.progress > limits.silence)
-    out.add({request_->head.framing.supports_chunked ? encode_chunk(": still here\n\n") : ": still here\n\n"});
+    out.add({request_->head.framing.supports_chunked ? encode_chunk(request_->idle_comment) : request_->idle_comment});
   else
     return;
   step();
@@ -858,7 +865,7 @@ void connection::write(std::string piece, callback sent) {
   if (stage != phase::stream)
     return respond(handler_error("has written a piece before it has begun a stream"));
   if (!piece.empty())
-    request_->is_within_line = piece.back() != '\n';
+    request_->idle_comment = idle_comment_after(piece);
   auto after = [&port = port_, open = request_->open, bytes = piece.size(), sent = std::move(sent)]() mutable {
     open->unsent -= bytes;
     if (sent && open->owner != nullptr)

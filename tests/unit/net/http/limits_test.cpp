@@ -98,6 +98,16 @@ CAF_TEST(no comment interrupts a line of an event stream) {
   CAF_CHECK(one.chunk() == "b\n\n");
 }
 
+CAF_TEST(a comment between two lines does not end their event) {
+  bare_port port{{.silence = 10ms}};
+  raw_http_client one{port.port};
+  auto reply = port.stream_to(one, "text/event-stream");
+  reply->write("data: a\n");
+  while (one.chunk() == ": still here\n\n")
+    continue;
+  CAF_CHECK(one.chunk() == ": still here\n");
+}
+
 CAF_TEST(at a full port unauthenticated connections evict only each other) {
   bare_port port;
   port.resources->set_limit(client_resource::connections, 16);
