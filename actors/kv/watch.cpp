@@ -4,8 +4,8 @@
 // A live feed starts at the present and never waits for listeners. A watch that falls behind the buffer is queued. One
 // catch-up feed then serves the whole queue from the earliest position, and each watch skips what it has already seen.
 //
-// Updates share their events, and the budget counts each event once, however many listeners hold it. Only watches that
-// catch up wait for the budget. Those on a live feed exceed it, and at a second limit displace the slowest listeners.
+// Updates share their events, and each event counts once, however many listeners hold it. At the limit, a new update
+// displaces the slowest listeners. Watches that catch up could reach it in an instant, so they have a budget per tick.
 #include "actors/kv/watch.hpp"
 
 #include "actors/kv/confinement.hpp"
@@ -47,15 +47,15 @@ constexpr std::size_t catch_up_feeds_max = 4; ///< Feeds for lagging watches.
 constexpr std::size_t key_feeds_max = 4;      ///< Single-key live feeds, which spare a small client all other entries.
 constexpr std::uint64_t feed_buffer_bytes_max = std::uint64_t{8} << 20; ///< Buffer size per feed.
 constexpr std::size_t update_bytes_target = std::size_t{64} << 10;      ///< Target size of an update.
-constexpr std::size_t small_update_bytes = std::size_t{16} << 10;       ///< Smaller updates bypass the budget.
-constexpr std::size_t large_update_bytes_max = std::size_t{64} << 20;   ///< Budget for updates held by listeners.
-constexpr std::size_t held_bytes_max = 2 * large_update_bytes_max;      ///< Above it, the slowest listeners are closed.
+constexpr std::size_t small_update_bytes = std::size_t{16} << 10;       ///< Smaller updates do not count as held.
+constexpr std::size_t held_bytes_max = std::size_t{128} << 20;          ///< Above it, the slowest listeners are closed.
+/// What watches that catch up may add to the held updates in one tick. It leaves a listener about 8 s for an update.
+constexpr std::size_t catch_up_budget_bytes = held_bytes_max / 8;
 /// A watch gets a position-only update after this many bytes of changes to other keys.
 constexpr std::uint64_t progress_notify_bytes = std::uint64_t{1} << 20;
 
 // Times, in ticks of one second.
 constexpr std::uint64_t progress_notify_ticks = 10; ///< With fewer changes, it gets one after this time.
-constexpr std::uint64_t update_hold_ticks_max = 10; ///< How long a listener may hold a large update while others wait.
 constexpr std::uint64_t feed_confirm_ticks = 3;     ///< A feed reports a lost position within this time.
 
 // -- position encoding --------------------------------------------------------------------------------------------------
@@ -178,6 +178,7 @@ struct running_watch {
   std::uint64_t feed_bytes_at_last_update = 0; ///< Weight of the messages in `feed` up to the last update.
   logged_events held = {};                     ///< The large update that the listener holds.
   std::uint64_t hold_number = 0;               ///< Orders the large updates of all watches.
+  std::size_t budget_used = 0;                 ///< What `held` has taken from the budget of this tick.
 
   [[nodiscard]] bool matches(std::string_view key) const noexcept {
     return (request.exact ? key == request.prefix : key.starts_with(request.prefix))
@@ -510,7 +511,7 @@ private:
       }
     }
     auto is_large = size > small_update_bytes;
-    if (is_large && !feed.live_keys && held_update_bytes_ >= large_update_bytes_max)
+    if (is_large && !feed.live_keys && budget_used_ >= catch_up_budget_bytes)
       return wait_for_budget(watch.id);
     watch.move_to(next);
     if (is_large)
@@ -544,9 +545,13 @@ private:
     watch.held = events;
     watch.hold_number = ++last_hold_number_;
     holders_.emplace(watch.hold_number, watch.id);
+    std::size_t added = 0;
     for (const auto& each : events)
       if (++each->holders == 1)
-        held_update_bytes_ += each->weight();
+        added += each->weight();
+    held_update_bytes_ += added;
+    watch.budget_used = watch.feed->live_keys ? 0 : added;
+    budget_used_ += watch.budget_used;
     while (held_update_bytes_ > held_bytes_max && holders_.size() > 1)
       fail(watches_.at(holders_.begin()->second),
            {status::proposal_timeout, fmt::format("listeners hold more than {} MiB of updates, and this one is the "
@@ -556,6 +561,7 @@ private:
 
   void release(running_watch& watch) {
     holders_.erase(watch.hold_number);
+    budget_used_ -= std::exchange(watch.budget_used, 0);
     for (const auto& each : std::exchange(watch.held, {}))
       if (--each->holders == 0)
         held_update_bytes_ -= each->weight();
@@ -618,7 +624,7 @@ private:
   void serve_ready_watches() {
     for (;;) {
       auto& queue =
-        !awaiting_budget_.empty() && held_update_bytes_ < large_update_bytes_max ? awaiting_budget_ : ready_watches_;
+        !awaiting_budget_.empty() && budget_used_ < catch_up_budget_bytes ? awaiting_budget_ : ready_watches_;
       if (queue.empty())
         return;
       auto found = watches_.find(queue.front());
@@ -628,11 +634,23 @@ private:
     }
   }
 
+  /// True for a catch-up feed without watches, and for one that only frozen listeners keep from the queued watches.
+  [[nodiscard]] bool is_dispensable(const shared_feed& feed) const {
+    if (feed.live_keys || !feed.parked.empty())
+      return false;
+    if (lagging_watches_.empty() || catch_up_feed_count() < catch_up_feeds_max)
+      return feed.readers.empty();
+    return std::ranges::all_of(feed.readers, [this](const auto& reader) {
+      const auto& watch = watches_.at(reader.second);
+      return watch.is_busy && watch.last_update_tick < ticks_;
+    });
+  }
+
   void advance() {
     serve_ready_watches();
     for (auto next = feeds_.begin(); next != feeds_.end();) {
       auto& feed = *next++;
-      if (watches_.empty() || (!feed.live_keys && feed.readers.empty() && feed.parked.empty()))
+      if (watches_.empty() || is_dispensable(feed))
         close(feed);
       else if (feed.paused && (feed.live_keys || !feed.is_far_ahead_of_watches()))
         std::exchange(feed.paused, std::nullopt)->deliver(entries_seen{});
@@ -671,10 +689,7 @@ private:
   }
 
   void tick_watch(running_watch& watch) {
-    if (!watch.held.empty() && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > update_hold_ticks_max)
-      return fail(watch, {status::proposal_timeout, "the listener has held a large update for "
-                                                      + std::to_string(update_hold_ticks_max)
-                                                      + " s while others wait; watch again from the last position"});
+    budget_used_ -= std::exchange(watch.budget_used, 0); // or frozen listeners would keep the budget
     if (watch.feed == nullptr || !assign_live_feed(watch))
       return;
     if (has_caught_up(watch))
@@ -699,6 +714,7 @@ private:
   std::size_t held_update_bytes_ = 0;         ///< Size of the distinct events in the large updates that listeners hold.
   std::map<std::uint64_t, watch_id> holders_; ///< Their watches, by `hold_number`.
   std::uint64_t last_hold_number_ = 0;
+  std::size_t budget_used_ = 0; ///< Sum over all watches.
   watch_id last_watch_id_ = 0;
   std::uint64_t ticks_ = 0;
 };

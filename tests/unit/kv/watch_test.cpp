@@ -458,9 +458,49 @@ CAF_TEST(large updates share a limit and a listener that holds on to them is clo
   test_watch lagging{x.store(), away};
   x.begin(lagging);
   x.scheduler.run_for(100ms);
-  CAF_CHECK_EQUAL(lagging.count, 0u);
-  x.check(lagging);
-  CAF_CHECK(std::ranges::count_if(stuck, has_ended) > 64);
+  CAF_CHECK_EQUAL(lagging.count, 1u);
+  CAF_CHECK_EQUAL(std::ranges::count_if(stuck, has_ended), 4);
+}
+
+CAF_TEST(watches that catch up take large updates at a limited rate) {
+  watched_cluster x{{.nodes = 1}};
+  std::vector<kv::watch_request> places;
+  for (std::size_t i = 0; i < 18; ++i) {
+    places.push_back({key_of(i), false, x.position_of({key_of(i)})});
+    x.write(key_of(i), kv::value_bytes_max);
+  }
+  std::size_t held = 0;
+  std::vector<kv::watch_handle> frozen;
+  for (const auto& each : places)
+    frozen.push_back(x.store().watch(each, [&](const failure_or<kv::watch_update>& next, const auto& more) {
+      if (next.value().events.empty())
+        more();
+      else
+        ++held;
+    }));
+  x.scheduler.run_for(900ms);
+  CAF_CHECK_EQUAL(held, 16u);
+  x.scheduler.run_for(200ms);
+  CAF_CHECK_EQUAL(held, 18u);
+}
+
+CAF_TEST(frozen listeners with a small backlog give up their feeds) {
+  watched_cluster x{{.nodes = 1}};
+  kv::watch_request away{"a/", false, x.position_of({"a/"})};
+  x.write("a/1");
+  std::list<test_watch> frozen;
+  for (auto i = 0; i < 4; ++i) {
+    frozen.emplace_back(x.store(), away).waits = true;
+    x.begin(frozen.back());
+  }
+  x.scheduler.run_for(1500ms);
+  test_watch healthy{x.store(), away};
+  x.scheduler.run_for(50ms);
+  CAF_CHECK_EQUAL(healthy.count, 1u);
+  for (auto& each : frozen) {
+    each.release();
+    x.check(each);
+  }
 }
 
 CAF_TEST(the chunks of an event stream are small and add up to whole events) {
