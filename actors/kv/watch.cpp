@@ -148,13 +148,9 @@ struct shared_feed {
   }
 
   /// True if a catch-up feed shows that the replicas have its entries. With a large backlog it pauses before its goal,
-  /// so progress in each key range must do.
+  /// but a resumed feed delivers no entry before it has checked its whole position.
   [[nodiscard]] bool has_found_its_entries() const {
-    auto start = parsed_position_before(first);
-    auto reached = parsed_position_before(end());
-    return std::ranges::all_of(reached.ranges(), [&](hash_range keys) {
-      return reached.covers(*goal, keys) || (is_far_ahead_of_watches() && !start.covers(reached, keys));
-    });
+    return is_far_ahead_of_watches() || parsed_position_before(end()).covers(*goal, hash_range{});
   }
 };
 

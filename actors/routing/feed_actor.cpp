@@ -182,13 +182,6 @@ bool feed_position::is_after(partition_id partition, log_index index, std::uint3
                      own.front());
 }
 
-std::vector<hash_range> feed_position::ranges() const {
-  std::vector<hash_range> found;
-  for (const auto& each : cursors_)
-    found.push_back(each.keys);
-  return found;
-}
-
 feed_position feed_position::earliest(const feed_position& other) const {
   return feed_position{combined(cursors_, other.cursors_, false)};
 }

@@ -95,6 +95,12 @@ feed_core::feed_core(const std::vector<log_cursor>& position, time_span timeout)
     add(cursor, 0);
 }
 
+void feed_core::on_resumed(time_point now) {
+  catch_up_until_ = now + feed_poll_timeout;
+  for (auto& [key, each] : streams_)
+    each.is_unchecked = true;
+}
+
 // -- cursors --------------------------------------------------------------------------------------------------------
 
 feed_core::stream_key feed_core::key_of(const log_cursor& cursor) {
@@ -170,8 +176,10 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
                          each.turn};
     for (auto other : neighbours(at))
       request.until = std::min(request.until, other->second.cursor.next);
-    if (request.until < each.cursor.next)
-      continue; // it waits for its neighbour
+    if (request.until < each.cursor.next) { // it waits for its neighbour, which needs older entries of the same log
+      each.is_unchecked = false;
+      continue;
+    }
     request.waits = each.has_read || now >= catch_up_until_;
     each.has_read = true;
     each.is_pending = true;
@@ -200,6 +208,9 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
     return;
   auto& each = at->second;
   auto has_failed = page.code != status::success || page.next.empty();
+  auto may_be_lost = has_failed && (each.lost || page.code == status::snapshot_required);
+  if (!may_be_lost) // an unavailable partition must not hold up the others
+    each.is_unchecked = false;
   auto must_wait = !has_failed && page.merged && reads_from(page.merged, each.cursor.partition);
   if (has_failed || must_wait || page.next == std::vector{each.cursor}) {
     if (read.is_probe)
@@ -276,7 +287,9 @@ bytes feed_core::needed() const {
 
 std::optional<feed_batch> feed_core::take_batch() {
   feed_batch batch;
-  while (!error_ && !ready_streams_.empty() && batch.entries.empty()) {
+  auto may_deliver = !ready_streams_.empty()
+                     && std::ranges::none_of(streams_, [](const auto& each) { return each.second.is_unchecked; });
+  while (!error_ && may_deliver && !ready_streams_.empty() && batch.entries.empty()) {
     auto at = streams_.find(ready_streams_.front());
     ready_streams_.pop_front();
     if (at == streams_.end() || !at->second.page)

@@ -51,9 +51,8 @@ public:
 
   /// Call it when the feed resumes from a position. A long poll reports entries that it skips only when it ends, so the
   /// listener would not learn that it has caught up. For the length of one poll, cursors therefore first read without waiting.
-  void on_resumed(time_point now) {
-    catch_up_until_ = now + feed_poll_timeout;
-  }
+  /// Pages wait for the first response of every cursor, so that an expired position fails before any entry is delivered.
+  void on_resumed(time_point now);
 
   /// Returns the reads that are due. Call `on_response` exactly once for each.
   std::vector<feed_read> take_reads(time_point now);
@@ -95,6 +94,7 @@ private:
     std::optional<failure> lost = {}; ///< Error from a replica that lacks the entries. Cleared on success.
     bool has_read = false;            ///< True once a read was sent at this position.
     log_index first = end_of_log;     ///< First entry that such a replica could serve.
+    bool is_unchecked = false;        ///< True while the position that the feed has resumed from may have expired.
   };
 
   using stream_map = std::map<stream_key, stream>;

@@ -172,9 +172,6 @@ public:
   [[nodiscard]] bool is_after(partition_id partition, log_index index, std::uint32_t key_hash,
                               const feed_position& message) const noexcept;
 
-  /// Returns the key ranges that advance separately, in ascending order. Usually each partition has one.
-  [[nodiscard]] std::vector<hash_range> ranges() const;
-
   /// Returns the union of both key sets, with the earlier position for each key.
   [[nodiscard]] feed_position earliest(const feed_position& other) const;
 

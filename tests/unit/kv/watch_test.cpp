@@ -395,6 +395,17 @@ CAF_TEST(a resumed watch with a large backlog waits for no timer) {
   CAF_CHECK_EQUAL(watch.count, 12u);
 }
 
+CAF_TEST(a resumed watch with a backlog in many partitions waits for no timer) {
+  watched_cluster x{{.nodes = 1, .partitions = 16}};
+  auto position = x.position_of({});
+  auto map = must(x.call(1, get_partition_map{}));
+  for (const auto& each : map.partitions)
+    x.write(directory_in(each.range) + "x", 400'000);
+  test_watch watch{x.store(), {"", false, position}};
+  x.scheduler.run_for(500ms);
+  CAF_CHECK_EQUAL(watch.count, 16u);
+}
+
 CAF_TEST(slow listeners delay no other watch and miss nothing) {
   watched_cluster x{{.nodes = 1}};
   test_watch fast{x.store(), {}};

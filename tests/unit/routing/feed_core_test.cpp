@@ -120,6 +120,24 @@ CAF_TEST(a resumed feed waits only once it has caught up or after the length of 
   CAF_CHECK(x.read().request.waits);
 }
 
+CAF_TEST(a resumed feed delivers no entry while a part of its position may have expired) {
+  for (auto code : {status::success, status::not_hosted, status::snapshot_required}) {
+    staged_feed x{{at(1, 5, {0, 9}), at(1, 9, {10, 19}), at(2, 5, {20, 29})}};
+    x.core.on_resumed(x.now);
+    auto both = x.reads();
+    x.respond(both.at(0), page_to({at(1, 6, {0, 9})}));
+    CAF_CHECK(!x.core.take_batch());
+    x.respond(both.at(1), {.code = code, .next = {at(2, 5, {20, 29})}});
+    if (code == status::snapshot_required) {
+      x.respond(x.read(), {code});
+      x.respond(x.read(), {status::not_hosted});
+      CAF_CHECK(!x.core.take_batch());
+      x.respond(x.read(), page_to({at(2, 6, {20, 29})}));
+    }
+    CAF_CHECK(x.core.take_batch());
+  }
+}
+
 CAF_TEST(entries are lost only if no other replica has them) {
   staged_feed x{{at(1, 5)}};
   for (unsigned attempt = 0; attempt < feed_core::attempts_max; ++attempt)
