@@ -105,6 +105,13 @@ Result failed_call(status code, std::string reason, milliseconds retry_after = {
   return rejection;
 }
 
+struct open_feed_read {
+  read_applied request;
+  caf::typed_response_promise<applied_page> promise;
+  raft_id chosen;     ///< The node that the feed's turn selects.
+  raft_id asked = {}; ///< The node of the last attempt: `chosen`, or a substitute if that is silent.
+};
+
 struct known_node {
   connector_actor connector; ///< Invalid for in-process nodes.
   raft_actor handle;         ///< Invalid while the node is disconnected.
@@ -222,6 +229,15 @@ private:
       return member->name;
     auto known = nodes_.find(id);
     return known != nodes_.end() ? known->second.name : "node " + to_string(id);
+  }
+
+  /// Returns a suffix for error messages.
+  [[nodiscard]] std::string node_problems() const {
+    std::string problems;
+    for (const auto& [id, node] : nodes_)
+      if (!node.problem.empty())
+        problems += fmt::format("; {}: {}", name_of(id), node.problem);
+    return problems;
   }
 
   /// False if only in-process nodes are configured, in which case the client may lack credentials for a client port.
@@ -357,7 +373,8 @@ private:
       request.timeout = client_query{}.timeout;
     auto bytes = request_overhead_bytes + request.name.size() + request.payload.size();
     return submit(worker_calls_, request,
-                  {request.key.hash(), bytes, false, read_policy::leader, true, request.partition}, bytes);
+                  {request.key.hash(), bytes, false, read_policy::leader, true, request.partition, request.fail_fast},
+                  bytes);
   }
 
   /// `message_bytes` is the size checked against `request_bytes_max`.
@@ -399,45 +416,85 @@ private:
 
   // -- feeds --------------------------------------------------------------------------------------------------------
 
-  /// Sends a feed read to a connected node, which may forward it. Prefers nodes that host a replica.
+  /// Returns the connected nodes, beginning with those that host a replica. The others can forward a read.
+  [[nodiscard]] std::vector<raft_id> feed_sources(partition_id id) const {
+    const auto* partition = core_.map() ? core_.map()->find(id) : nullptr;
+    std::vector<raft_id> sources;
+    for (const auto& [node, known] : nodes_)
+      if (known.handle)
+        sources.push_back(node);
+    std::ranges::sort(sources, {}, [&](raft_id node) {
+      auto lacks_replica = partition != nullptr && !partition->placement.hosts(node);
+      return std::tuple{lacks_replica, nodes_.at(node).address.port != 0, node};
+    });
+    return sources;
+  }
+
   caf::result<applied_page> on_feed_read(read_applied read) {
-    const auto* partition = core_.map() ? core_.map()->find(read.from.partition) : nullptr;
-    std::vector<std::tuple<bool, bool, raft_id>> order;
-    std::string problems;
-    for (const auto& [id, node] : nodes_)
-      if (node.handle)
-        order.emplace_back(partition != nullptr && !partition->placement.hosts(id), node.address.port != 0, id);
-      else if (!node.problem.empty())
-        problems += "; " + name_of(id) + ": " + node.problem;
     if (auto reason = credential_error())
       return applied_page{status::unauthorized, {}, *std::move(reason)};
-    if (order.empty())
-      return applied_page{status::replication_failed, {}, "the client is connected to no node" + problems};
-    std::ranges::sort(order);
-    auto node = std::get<raft_id>(order[read.turn % order.size()]);
-    read.turn /= order.size();
+    auto sources = feed_sources(read.from.partition);
+    if (sources.empty())
+      return applied_page{status::replication_failed, {}, "the client is connected to no node" + node_problems()};
+    auto chosen = sources[read.turn % sources.size()];
+    read.turn /= sources.size();
     auto number = ++last_feed_read_id_;
-    feed_reads_.emplace(number, std::pair{node, make_response_promise<caf::typed_response_promise<applied_page>>()});
+    feed_reads_.emplace(
+      number, open_feed_read{read, make_response_promise<caf::typed_response_promise<applied_page>>(), chosen});
+    core_.tick(now());
+    send_feed_read(number);
+    process_outputs();
+    return caf::delegated<applied_page>{};
+  }
+
+  /// Asks the chosen node, or a substitute if it is silent.
+  void send_feed_read(std::uint64_t number) {
+    auto& open = feed_reads_.at(number);
+    auto node = open.chosen;
+    if (core_.is_silent(node)) {
+      auto sources = feed_sources(open.request.from.partition);
+      auto other = std::ranges::find_if(sources, [this](raft_id each) { return !core_.is_silent(each); });
+      if (other != sources.end())
+        node = *other;
+    }
+    open.asked = node;
+    auto attempt = core_.begin_feed_attempt(node);
     auto on_done = [=, this](cafx::message_content* response, const caf::error& error) {
       auto page = response != nullptr ? cafx::take<applied_page>(*response) : std::nullopt;
+      core_.tick(now());
+      core_.on_feed_attempt_ended(attempt, page.has_value());
       if (!page)
         page = applied_page{
           status::replication_failed, {}, name_of(node) + " did not respond: " + cafx::describe(system(), error)};
-      if (auto pending = feed_reads_.extract(number); !pending.empty())
-        pending.mapped().second.deliver(std::move(*page));
+      on_feed_page(number, node, std::move(*page));
+      process_outputs();
     };
-    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(nodes_.at(node).handle), caf::make_message(read),
-                         on_done, feed_poll_timeout + std::chrono::seconds{2});
-    return caf::delegated<applied_page>{};
+    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(nodes_.at(node).handle),
+                         caf::make_message(open.request), on_done, feed_poll_timeout + std::chrono::seconds{2});
+  }
+
+  /// On a slow link, a large page makes every node look silent. So a read moves only once, and the first page wins.
+  void move_feed_reads(raft_id silent) {
+    for (const auto& [number, open] : feed_reads_)
+      if (open.chosen == silent && open.asked == silent)
+        send_feed_read(number);
+  }
+
+  void on_feed_page(std::uint64_t number, raft_id from, applied_page page) {
+    auto at = feed_reads_.find(number);
+    if (at == feed_reads_.end() || (from != at->second.asked && page.code != status::success))
+      return;
+    auto open = std::move(feed_reads_.extract(at).mapped());
+    if (from != open.chosen && page.code == status::snapshot_required) // the silent node may still have the entries
+      page = applied_page{status::proposal_timeout, {}, name_of(open.chosen) + " does not respond"};
+    open.promise.deliver(std::move(page));
   }
 
   /// Needed because CAF never completes requests on a lost connection. Node 0: all nodes.
   void fail_feed_reads(raft_id node) {
     for (auto next = feed_reads_.begin(); next != feed_reads_.end();)
-      if (auto at = next++; !node || at->second.first == node) {
-        auto [target, promise] = std::move(feed_reads_.extract(at).mapped());
-        promise.deliver(applied_page{status::replication_failed, {}, name_of(target) + " is disconnected"});
-      }
+      if (const auto& [number, open] = *next++; !node || open.asked == node)
+        on_feed_page(number, open.asked, {status::replication_failed, {}, name_of(open.asked) + " is disconnected"});
   }
 
   // -- core outputs -------------------------------------------------------------------------------------------------
@@ -517,6 +574,8 @@ private:
     auto on_done = [=, this](const leader_result& result) {
       core_.tick(now());
       core_.on_checked(check, result.code == status::success ? result.leader.id : raft_id{});
+      if (core_.is_silent(check.awaited))
+        move_feed_reads(check.awaited);
       process_outputs();
     };
     request(nodes_.at(check.node).handle, caf::infinite, get_leader{check.partition})
@@ -584,9 +643,7 @@ private:
   void deliver(client_completion& completion) {
     if (completion.code == status::proposal_timeout || completion.code == status::node_is_not_leader
         || (completion.code == status::errored && completion.attempts == 0))
-      for (const auto& [id, node] : nodes_)
-        if (!node.problem.empty())
-          completion.reason += "; " + name_of(id) + ": " + node.problem;
+      completion.reason += node_problems();
     if (auto write = writes_.extract(completion.request); !write.empty()) {
       auto& last = write.mapped().last;
       if (!is_machine_result(completion.code))
@@ -630,7 +687,7 @@ private:
   roster_version roster_version_;        ///< Highest version seen.
   raft_id last_polled_node_;             ///< Node polled last.
   std::array<bool, 2> tick_scheduled_{}; ///< By `client_tick::is_slow`.
-  std::map<std::uint64_t, std::pair<raft_id, caf::typed_response_promise<applied_page>>> feed_reads_;
+  std::map<std::uint64_t, open_feed_read> feed_reads_;
   std::uint64_t last_feed_read_id_ = 0;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());
 };

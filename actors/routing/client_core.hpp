@@ -64,6 +64,7 @@ struct client_request {
   read_policy policy = read_policy::leader;   ///< For reads.
   bool is_for_worker = false;                 ///< True for a `worker_request`, which is not a write.
   std::optional<partition_id> partition = {}; ///< Explicit target. Unset: the key's owner.
+  bool fail_fast = false;                     ///< See `worker_request::fail_fast`.
 };
 
 struct client_send {
@@ -103,6 +104,14 @@ struct client_completion {
   std::chrono::milliseconds retry_after{0}; ///< Suggested backoff for the caller.
 };
 
+/// A feed read in flight. The actor routes it, and the core only checks that its node is alive.
+struct feed_attempt {
+  raft_id node;
+  time_point sent_at{};
+
+  friend auto operator<=>(const feed_attempt&, const feed_attempt&) = default;
+};
+
 class client_core {
 public:
   explicit client_core(client_core_options options);
@@ -125,6 +134,11 @@ public:
 
   /// Handles the response to a check from `take_checks`. `leader` is 0 if the node knows none.
   void on_checked(const liveness_check& check, raft_id leader);
+
+  /// Call `on_feed_attempt_ended` once for each attempt, after its response or its timeout.
+  feed_attempt begin_feed_attempt(raft_id node);
+
+  void on_feed_attempt_ended(const feed_attempt& attempt, bool has_response);
 
   /// Handles the response to the map request from `take_map_refresh_target`. `map` is null if the request failed.
   void on_map_response(raft_id node, const std::shared_ptr<const partition_map>& map);
@@ -162,7 +176,12 @@ public:
 
   /// True if no request is pending.
   [[nodiscard]] bool is_idle() const noexcept {
-    return requests_.empty();
+    return requests_.empty() && feed_attempts_.empty();
+  }
+
+  /// See node_liveness.hpp.
+  [[nodiscard]] bool is_silent(raft_id node) const {
+    return liveness_.is_silent(node);
   }
 
   /// Returns the newest known map; null if there is none yet.
@@ -273,6 +292,7 @@ private:
   std::map<raft_id, time_point> avoided_nodes_; ///< Nodes that timed out, and when their `node_avoid_duration` ends.
   raft_id last_node_;                           ///< Last node in the rotation.
   node_liveness liveness_;
+  std::multiset<feed_attempt> feed_attempts_; ///< Only those at remote nodes.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   map_refresh refresh_;

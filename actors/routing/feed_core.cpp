@@ -17,6 +17,9 @@ constexpr time_span feed_backoff_max = std::chrono::milliseconds{500};
 /// Minimum failed reads before the feed times out: two unresponsive replicas can use up the time despite a quorum.
 constexpr unsigned feed_attempts_min = 3;
 
+/// Reads at a silent node fail fast. It may be the only one that has the entries, so a brief pause must not end the feed.
+constexpr time_span silent_replica_grace = std::chrono::seconds{10};
+
 constexpr std::uint64_t page_bytes_min = 4096;
 
 bool has_begun(const log_cursor& cursor) noexcept {
@@ -229,6 +232,7 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
       return fail(at, {page.code == status::success ? status::errored : page.code, std::move(page.reason)}, now);
     each.failures = 0;
     each.lost.reset();
+    each.has_silent_replica = false;
     each.first = end_of_log;
     each.is_idle = !must_wait && now - read.sent >= feed_poll_timeout / 2; // an overloaded node responds early
     scheduled_reads_.emplace(each.is_idle ? now : now + feed_backoff_max, at->first);
@@ -251,10 +255,14 @@ void feed_core::fail(stream_map::iterator at, failure cause, time_point now) {
     each.failures = 1;
     each.turn = 0; // an application's hold is on the nearest node
   }
+  if (cause.code == status::proposal_timeout)
+    each.has_silent_replica = true;
+  auto awaits_replica = each.has_silent_replica && now - each.failing_since < silent_replica_grace;
+  auto has_asked_all = each.failures > attempts_max && !awaits_replica;
   auto has_timed_out = now - each.failing_since >= timeout_ && each.failures >= feed_attempts_min;
   if (retry_of(cause.code) == retry::never)
     error_ = std::move(cause);
-  else if (each.lost && (has_timed_out || each.failures > attempts_max))
+  else if (each.lost && (has_timed_out || has_asked_all))
     error_ = each.lost;
   else if (has_timed_out)
     error_ = failure{status::proposal_timeout,

@@ -95,6 +95,7 @@ private:
     bool has_read = false;            ///< True once a read was sent at this position.
     log_index first = end_of_log;     ///< First entry that such a replica could serve.
     bool is_unchecked = false;        ///< True while the position that the feed has resumed from may have expired.
+    bool has_silent_replica = false;  ///< True if a read has timed out. Cleared on success.
   };
 
   using stream_map = std::map<stream_key, stream>;

@@ -1,6 +1,7 @@
 #include "actors/rpc/node_caller_actor.hpp"
 
 #include <map>
+#include <set>
 #include <variant>
 
 #include "actors/common/log.hpp"
@@ -28,6 +29,9 @@ constexpr time_span leader_check_delay_max = milliseconds{200};
 
 /// Limit on concurrent leader checks, which must leave capacity for real requests.
 constexpr std::size_t leader_checks_max = 128;
+
+/// Interval between link status checks for requests that fail fast.
+constexpr time_span link_check_interval = milliseconds{200};
 
 /// How many relays a request tries when this node has no connection to them either.
 constexpr unsigned relay_tries_max = 3;
@@ -76,6 +80,7 @@ struct open_request {
   raft_id via{};
   unsigned relay_tries = 0;
   bool has_stalled_link = false; ///< True if the link to `target` is still open, as a last resort.
+  raft_id checked_link{};        ///< For a request that fails fast: the node that it was sent to.
 };
 
 template <class Reply>
@@ -89,6 +94,13 @@ bool can_carry(const link_status& link, const node_request& what) {
   auto is_from_application =
     std::holds_alternative<forwarded_request>(what) || std::holds_alternative<read_applied>(what);
   return link.connected && !(link.stalled && is_from_application);
+}
+
+/// A timeout cannot tell a long poll from a cut link. These requests end when their link stalls, and their senders retry.
+bool fails_fast(const node_request& what) {
+  const auto* forwarded = std::get_if<forwarded_request>(&what);
+  const auto* task = forwarded != nullptr ? std::get_if<worker_request>(&forwarded->what) : nullptr;
+  return task != nullptr ? task->fail_fast : std::holds_alternative<read_applied>(what);
 }
 
 class caller_impl final : public node_caller_actor::base {
@@ -275,6 +287,8 @@ private:
     if (!link)
       return reject_unlinked(id, to);
     table_.sent(id, to);
+    if (fails_fast(what))
+      open_.at(id).checked_link = to;
     const auto* relayed = std::get_if<served_call>(&open_.at(id).promise);
     node_call call{id.value(), encode(what), open_.at(id).target, relayed != nullptr ? relayed->from : raft_id{}};
     send(link, link_send{{message(partition, to, std::move(call))}});
@@ -419,6 +433,30 @@ private:
         reject(id, status::proposal_timeout,
                "the connection to " + parts_.links->short_name(peer)
                  + " was lost; the outcome of the request is unknown");
+  }
+
+  void check_links() {
+    if (now() < next_link_check_at_)
+      return;
+    next_link_check_at_ = now() + link_check_interval;
+    std::set<raft_id> peers;
+    for (const auto& [id, open] : open_)
+      if (open.checked_link)
+        peers.insert(open.checked_link);
+    for (auto peer : peers)
+      if (auto link = parts_.links->find(peer))
+        request(link, caf::infinite, get_link_status{})
+          .then([this, peer](const link_status& state) { on_link_checked(peer, state); }, [](const caf::error&) {});
+  }
+
+  void on_link_checked(raft_id peer, const link_status& link) {
+    if (!link.stalled)
+      return;
+    for (auto next = open_.begin(); next != open_.end();)
+      if (const auto& [id, open] = *next++; open.checked_link == peer)
+        reject(id, status::proposal_timeout,
+               fmt::format("the connection to {} has stalled; the outcome of the request is unknown",
+                           parts_.links->short_name(peer)));
   }
 
   // -- incoming calls -------------------------------------------------------------------------------------------------
@@ -614,6 +652,7 @@ private:
              "no response within " + std::to_string(parts_.timeout.count())
                + " ms; the outcome of the request is unknown");
     check_leaders();
+    check_links();
     if (!table_.is_idle())
       arm_timer();
   }
@@ -644,6 +683,7 @@ private:
   std::uint64_t invalid_message_count_ = 0;     ///< Number of invalid messages.
   std::optional<time_point> invalid_logged_at_; ///< Time of the last log line about them.
   time_point removed_node_log_due_ = time_point::min();
+  time_point next_link_check_at_ = time_point::min();
   bool timer_armed_ = false;
 };
 

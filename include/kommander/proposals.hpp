@@ -285,6 +285,9 @@ struct worker_request {
   request_key key = {};                       ///< If set, only the worker that serves this key receives the request.
   bool forward = true;                        ///< If false, only this node may respond. Clients ignore it.
   std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects `proposal_timeout`, or 10 s in a client.
+  /// If true, the request ends with an unknown outcome as soon as its connection goes silent, so that the next one can
+  /// take another path. For long polls that are safe to repeat. It affects only a client or node in this process.
+  bool fail_fast = false;
 };
 
 /// Response to `worker_request`. `outcome(code)` is `applied` if the worker responded, `rejected` if it rejected the

@@ -298,8 +298,10 @@ private:
       needed = what.with_audit ? access_level::administer : needed;
     auto [from, problem] = rules_->access->identify(proof_);
     auto text = audit_text_of(what, request_name, needed, from);
-    if constexpr (std::is_same_v<Request, worker_request>)
+    if constexpr (std::is_same_v<Request, worker_request>) {
       text = worker_audit_text(rules_->audit_worker, what);
+      what.fail_fast = rules_->confine.is_long_poll != nullptr && rules_->confine.is_long_poll(what);
+    }
     request_check check{rules_->confine, from};
     if (text.empty() && check.bypasses_service(what, needed))
       text = raw_audit_text(what, request_name);

@@ -363,6 +363,31 @@ CAF_TEST(an application request bypasses a stalled link unless there is no relay
   CAF_CHECK_EQUAL(*direct, 2);
 }
 
+CAF_TEST(long polls end when their link stalls and other requests keep waiting) {
+  three_nodes x;
+  x.lead(1);
+  auto links = x.at(3).links;
+  auto is_stalled = std::make_shared<bool>();
+  links.at(raft_id{1}).link = x.system().spawn([=]() -> peer_link::behavior_type {
+    return {
+      [](const link_send&) {},
+      [](const link_retarget&) {},
+      [=](get_link_status) { return link_status{.peer = raft_id{1}, .connected = true, .stalled = *is_stalled}; },
+    };
+  });
+  x.at(3).directory->set(std::move(links));
+  auto read = x.ask<applied_page>(3, replica_read_call{raft_id{1}, {}});
+  auto poll =
+    x.ask<forwarded_reply>(3, forwarded_request{worker_request{.partition = p, .name = "w", .fail_fast = true}});
+  auto task = x.ask<forwarded_reply>(3, forwarded_request{worker_request{.partition = p, .name = "w"}});
+  x.scheduler.run_for(1s);
+  CAF_CHECK(!*read && !*poll);
+  *is_stalled = true;
+  x.scheduler.run_for(300ms);
+  CAF_REQUIRE(*read && *poll && !*task);
+  CAF_CHECK((*read)->code == status::proposal_timeout && outcome((*poll)->code) == proposal_outcome::unknown);
+}
+
 CAF_TEST(a relay with an old roster gives a former member no access) {
   three_nodes x;
   x.set_roster(1, {1, 2});

@@ -264,3 +264,26 @@ CAF_TEST(a client gives up a paused leader when it is replaced and not at a time
     CAF_CHECK(!result && result.error().code == status::replication_failed);
   });
 }
+
+CAF_TEST(another node serves a feed read that waits at a paused one) {
+  with_cluster(store_servers(3), [](cluster& servers, client& observer) {
+    store_user user{servers, 0};
+    std::set<raft_id> connected;
+    CAF_REQUIRE(eventually([&] {
+      if (auto read = call(user.actor, client_read{.key = "a", .policy = read_policy::local}))
+        connected.insert(read->node);
+      return connected.size() == 3;
+    }));
+    auto follower = (observer.leader_of(1, 0).node + 1) % 3;
+    servers.pause(follower);
+    for (std::uint64_t turn = 0; turn < 3; ++turn) {
+      read_applied read{.from = {cursor_stage::starting, partition_id{1}, log_index{1}}, .turn = turn};
+      applied_page page;
+      auto keep = [&](cafx::message_content& response) { page = cafx::take<applied_page>(response).value(); };
+      kommander::detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(user.actor), caf::make_message(read),
+                                       std::chrono::minutes{1}, {}, keep);
+      CAF_CHECK(page.code == status::success);
+    }
+    servers.resume(follower);
+  });
+}

@@ -248,7 +248,9 @@ private:
                  request_callback on_reply) {
     // A remote node's process may be paused, so we cannot rely on its timeout alone.
     auto limit = source->node() == node() ? millis{0} : timeout + std::chrono::seconds{1};
-    call_host(*this, source, key_hash, encode(what), timeout, std::move(on_reply), limit);
+    auto task = request_to_host(key_hash, encode(what), timeout);
+    task.fail_fast = std::holds_alternative<change_poll>(what);
+    call_host(*this, source, std::move(task), std::move(on_reply), limit);
   }
 
   time_point now() {

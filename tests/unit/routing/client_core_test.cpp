@@ -951,3 +951,28 @@ CAF_TEST(a silent node is not asked for the map) {
     x.core.on_map_response(b, nullptr);
   }
 }
+
+CAF_TEST(a long poll fails fast at a silent node that still leads) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  x.core.add({.key_hash = 5, .is_write = false, .is_for_worker = true, .fail_fast = true}, x.now + 1min);
+  x.next();
+  x.pass_without({}, leader, 3s);
+  CAF_CHECK(x.core.take_completions().empty());
+  x.pass_without(leader, leader, 2300ms);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown && x.sends().empty());
+}
+
+CAF_TEST(a feed read finds out that its node is silent) {
+  auto x = client::remote();
+  auto first = x.core.begin_feed_attempt(a);
+  auto second = x.core.begin_feed_attempt(a);
+  x.core.begin_feed_attempt(b);
+  x.pass_without(a, {}, 1600ms);
+  x.core.on_feed_attempt_ended(first, false);
+  CAF_CHECK(x.core.is_silent(a) && !x.core.is_silent(b));
+  x.core.on_feed_attempt_ended(second, true);
+  CAF_CHECK(!x.core.is_silent(a) && !x.core.is_idle());
+  x.core.on_disconnected(b);
+  CAF_CHECK(x.core.is_idle());
+}

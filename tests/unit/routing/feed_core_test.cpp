@@ -215,3 +215,13 @@ CAF_TEST(a lost feed reports the first entry that any replica has) {
     x.respond(x.read(), {status::snapshot_required, {}, {}, {at(1, attempt == 2 ? 30 : 80)}});
   CAF_CHECK((decode_position(x.core.needed()) == std::vector{at(1, 30)}));
 }
+
+CAF_TEST(entries are not lost while a replica is briefly silent) {
+  staged_feed x{{at(1, 5)}};
+  auto began = x.now;
+  while (!x.core.error()) {
+    auto read = x.read();
+    x.respond(read, {read.request.turn % 3 == 0 ? status::proposal_timeout : status::snapshot_required});
+  }
+  CAF_CHECK(x.core.error()->code == status::snapshot_required && x.now - began >= 10s && x.now - began < 11s);
+}
