@@ -222,9 +222,9 @@ constexpr setting_info storage[] = {
    "writes within a quarter of this time, or after ten times this time without a slow write. Idle partitions "
    "issue such writes automatically."},
   {MEMBER(machine_stall_timeout), timespan,
-   "Time without a response to entries after which a state machine counts as stalled. A leader then transfers "
-   "leadership to a responsive node, and leads again only after catching up. Also limits each read of the log or the "
-   "store."},
+   "Time without a response to entries or queries after which a state machine counts as stalled. A leader then "
+   "transfers leadership to a responsive node, and leads again only after catching up. Also limits each read of the "
+   "log or the store."},
   {MEMBER(slow_wal_log), timespan, "Threshold for logging a WAL write or read as slow."},
 };
 

@@ -68,6 +68,27 @@ void report_missing_leader(const cluster_view& view, const partition_view& parti
             "replicas can be repaired, continue from an intact one: kommanderctl disk recover --help");
 }
 
+bool has_hung_disk(const partition_status& replica) {
+  return replica.load.disk_stalled && replica.load.machine_stalled;
+}
+
+/// Returns true if the leader cannot read its state. Its log shows no stall then, because requests hang before they are proposed.
+bool check_stalled_reads(const partition_view& partition, finding_list& out) {
+  const auto* leader = partition.leader_status;
+  if (leader == nullptr)
+    return false;
+  auto has_hung_query = partition.id && leader->load.machine_stalled && leader->applied >= leader->commit;
+  if (!has_hung_disk(*leader) && !has_hung_query)
+    return false;
+  out.add(
+    finding_code::writes_stalled, {}, partition.id,
+    has_hung_disk(*leader)
+      ? "cannot serve requests: the leader's disk does not respond, and no other replica has taken over."
+      : "cannot serve requests: the leader's state machine does not respond, and no other replica has taken over.",
+    "Correct what the other findings name. One healthy replica is enough, and takes over within seconds.");
+  return true;
+}
+
 /// Returns true if writes stall although the partition has a leader.
 bool check_stalled_writes(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto stores = [&](raft_id voter) { return view.unavailable_reason(partition, voter).empty(); };
@@ -108,10 +129,6 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
     return {"its snapshot does not advance", "Look at the state machines of this node and of the leader."};
   return {"the entries of the leader " + view.name_of(partition.leader) + " do not arrive",
           "Check whether the network between them loses large packets (MTU), or is overloaded."};
-}
-
-bool has_hung_disk(const partition_status& replica) {
-  return replica.load.disk_stalled && replica.load.machine_stalled;
 }
 
 /// Returns true if a follower stalls or is behind.
@@ -283,7 +300,7 @@ partition_health diagnose_partition(const cluster_view& view, const partition_vi
   check_zone_majority(view, partition, out);
   check_slow_leader(view, partition, out);
   auto is_lagging = partition.leader_status != nullptr && check_followers(view, partition, out);
-  if (check_stalled_writes(view, partition, out))
+  if (check_stalled_writes(view, partition, out) || check_stalled_reads(partition, out))
     return partition_health::stalled;
   if (has_failure || is_lagging)
     return has_failure ? partition_health::failed : partition_health::lagging;

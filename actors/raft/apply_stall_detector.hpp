@@ -28,6 +28,10 @@ public:
     return stalled_;
   }
 
+  [[nodiscard]] time_span timeout() const noexcept {
+    return timeout_;
+  }
+
   /// Returns the time since the last applied entry, or since no entry was waiting.
   [[nodiscard]] time_span stalled_for(time_point now) const noexcept {
     return now - last_progress_;

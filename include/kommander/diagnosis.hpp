@@ -204,7 +204,7 @@ enum class finding_code : std::uint8_t {
   connection_refused,     ///< Two nodes are running, but one rejects the other.
   no_majority,            ///< Too many voters of a partition are down.
   no_leader,              ///< A majority of a partition's voters is up, but there is no leader.
-  writes_stalled,         ///< A leader has pending entries but has committed nothing for 30 s.
+  writes_stalled,         ///< A leader has committed none of its entries for 30 s, or cannot read its state.
   replica_stopped,        ///< A replica or its state machine has stopped.
   log_failed,             ///< A node's log fails all writes until it restarts.
   disk_full,              ///< Proposals fail because a node's disk is nearly full.

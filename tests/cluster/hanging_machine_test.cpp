@@ -164,3 +164,32 @@ CAF_TEST(the timeout of a request names the hanging state machine) {
   CAF_CHECK_NOT_EQUAL(response.error().message.find("the state machine of this node has not applied"),
                       std::string::npos);
 }
+
+CAF_TEST(an idle leader whose query hangs transfers leadership until it responds) {
+  using promise = caf::typed_response_promise<machine_response>;
+  std::vector<promise> held;
+  auto make = [&held](caf::actor_system& system, std::size_t) {
+    return system.spawn([&held](state_machine::pointer self) -> state_machine::behavior_type {
+      return {[](const apply_entries&) { return applied{}; },
+              [&held, self](const machine_query&) -> caf::result<machine_response> {
+                return held.emplace_back(self->make_response_promise<promise>());
+              }};
+    });
+  };
+  test_cluster cluster{make, {}};
+  cluster.start_all();
+  cluster.move_leader(p, 1);
+  cluster.scheduler.run_for(1min);
+  query read{p, bytes{"any"}};
+  read.forward = false;
+  cluster.crowd(1, 1, read);
+  cluster.scheduler.run_for(4s);
+  CAF_CHECK_EQUAL(cluster.leader_of(p), 1U);
+  cluster.scheduler.run_for(20s);
+  CAF_CHECK(cluster.leader_of(p) != 1 && cluster.status_of(1).load.machine_stalled);
+  for (auto& each : std::exchange(held, {}))
+    each.deliver(machine_response{});
+  cluster.scheduler.run_for(5s);
+  CAF_CHECK(!cluster.status_of(1).load.machine_stalled);
+  cluster.move_leader(p, 1);
+}

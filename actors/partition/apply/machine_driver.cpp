@@ -55,6 +55,7 @@ void machine_driver::send_to_machine(const caf::strong_actor_ptr& machine, caf::
     last_response_at_ = replica_.now();
   auto handler = [this, callback = std::move(on_response)](cafx::message_content* content, const caf::error& reason) {
     --pending_requests_;
+    queries_.waiting_since.reset();
     last_response_at_ = replica_.now();
     check_store();
     auto has_recovered = halted_by(halt_cause::silent) && replica_.is_running() && !delivery.has_given_up();
@@ -376,6 +377,7 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
     halt_->transfer = new_id();
     replica_.step(leader_transfer_input{halt_->transfer, {}});
   }
+  watch_queries();
   auto has_no_work =
     core.wants_snapshot() && (halt_ || !delivering_ || delivery.waiting() == 0); // a reseed holds it back
   auto due = has_no_work ? core.applied_index() : core.commit_index();
@@ -398,17 +400,34 @@ void machine_driver::watch_disk(bool disk_hangs) {
   if (!replica_.is_running())
     return;
   auto has_changed = std::exchange(has_hung_disk_, disk_hangs) != disk_hangs;
+  announce_stall(disk_hangs, has_changed);
+}
+
+/// Without writes, only its queries show that a state machine hangs, for example on a database of its own.
+void machine_driver::watch_queries() {
+  auto now = replica_.running_time();
+  if (queries_.pending > 0 && !queries_.waiting_since)
+    queries_.waiting_since = now;
+  auto is_stalled = queries_.waiting_since && now - *queries_.waiting_since >= stall_detector_.timeout();
+  auto has_changed = std::exchange(queries_.is_stalled, is_stalled) != is_stalled;
+  if (has_changed && is_stalled)
+    replica_.log.warn("{}: a query takes longer than machine_stall_timeout, so this node avoids leadership",
+                      replica_.name());
+  announce_stall(is_stalled, has_changed);
+}
+
+void machine_driver::announce_stall(bool is_stalled, bool has_changed) {
   if (has_changed)
     report_stall();
   // In a quiesced group, the leader would neither look for a successor nor learn the health of its followers.
   const auto& core = replica_.core();
-  auto needs_heartbeats = has_changed || (disk_hangs && core.is_leader());
+  auto needs_heartbeats = has_changed || (is_stalled && core.is_leader());
   if (needs_heartbeats && core.is_quiesced())
     replica_.step(peer_suspected_input{core.leader_id()});
 }
 
 void machine_driver::report_stall() {
-  replica_.step(apply_stall_input{stall_detector_.stalled() || has_lost_state() || has_hung_disk_});
+  replica_.step(apply_stall_input{hangs() || has_lost_state() || has_hung_disk_});
 }
 
 bool machine_driver::seeks_successor() const {

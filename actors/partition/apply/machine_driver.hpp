@@ -47,8 +47,11 @@ public:
   template <class Response, class Machine, class Request, class OnResponse, class OnError>
   void ask(const Machine& machine, Request request, OnResponse on_response, OnError on_error) {
     static_assert(cafx::accepts<Machine, Request>);
+    constexpr std::size_t queries = std::is_same_v<Request, machine_query> ? 1 : 0;
+    queries_.pending += queries;
     send_to_machine(caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(request)),
-                    [=](cafx::message_content* content, const caf::error& reason) mutable {
+                    [=, this](cafx::message_content* content, const caf::error& reason) mutable {
+                      queries_.pending -= queries;
                       if (content != nullptr && content->match_elements<Response>())
                         on_response(content->get_as<Response>(0));
                       else
@@ -195,7 +198,7 @@ public:
   void watch(const std::function<proposal_id()>& new_id);
 
   [[nodiscard]] bool hangs() const noexcept {
-    return stall_detector_.stalled();
+    return stall_detector_.stalled() || queries_.is_stalled;
   }
 
   /// Treats a hung disk like a stalled state machine, even if no entry waits. Call on every tick, and after a change.
@@ -268,6 +271,14 @@ private:
     time_point sent_at{};
   };
 
+  struct query_watch {
+    std::size_t pending = 0;
+    std::optional<time_point> waiting_since; ///< In running time. Any response of the state machine resets it.
+    bool is_stalled = false;
+  };
+
+  void watch_queries();
+  void announce_stall(bool is_stalled, bool has_changed);
   void report_stall();
   void lose_state(stored_state next, const std::string& cause);
   void send_to_machine(const caf::strong_actor_ptr& machine, caf::message request, cafx::response_handler on_response);
@@ -280,6 +291,7 @@ private:
   replica_owner& owner_;
   time_histogram& apply_times_;
   apply_stall_detector stall_detector_;
+  query_watch queries_;
   bool has_hung_disk_ = false;
   std::size_t pending_requests_ = 0;
   time_point last_response_at_{}; ///< Also reset by the first request after an idle period.

@@ -124,6 +124,17 @@ CAF_TEST(a hung disk gives one finding although its replica falls behind) {
   CAF_CHECK_EQUAL(x.codes(), "disk_slow");
 }
 
+CAF_TEST(a leader that cannot read is an outage although no entry waits) {
+  healthy x;
+  x.replica(1).load.disk_stalled = true;
+  CAF_CHECK(x.judged().takes_writes()); // it is only slow
+  x.replica(1).load.machine_stalled = true;
+  CAF_CHECK(!x.judged().takes_writes()
+            && x.says(writes_stalled, "Partition 1 cannot serve requests: the leader's disk"));
+  x.replica(1).load.disk_stalled = false;
+  CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "the leader's state machine"));
+}
+
 CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
   healthy x;
   x.replica(2).applied = log_index{100};

@@ -511,8 +511,10 @@ CAF_TEST(if all stores hang then the leader stays until one of them recovers) {
     x.write("small", std::to_string(i));
   }
   CAF_CHECK(x.status_of(1).term == term);
+  CAF_CHECK(!x.respond(2, get_diagnosis{}).takes_writes());
   reads.erase(3);
   x.scheduler.run_for(20s);
+  CAF_CHECK(x.respond(2, get_diagnosis{}).takes_writes());
   CAF_CHECK_EQUAL(x.leader_of(one), 3U);
 }
 
