@@ -87,7 +87,7 @@ public:
 
   std::atomic<std::uint64_t> reserve_bytes{0}; ///< The setting `disk_reserve_bytes`.
 
-  detail::storage_calls log_calls; ///< Those of the log's readers. Each replica times its own writes.
+  detail::storage_calls log_calls; ///< Each replica also times its own writes, with a shorter timeout.
   std::atomic<bool> hangs{false};  ///< True if a call into the log or a store is overdue, or recently was.
 
   /// Returns the health of those state machines that are stores.

@@ -324,7 +324,8 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
                                                                    spawn_effect_executor(node, *app, counters, effects),
                                                                    handlers, pool_of(internal_threads_max, false)});
   if (const auto& supervision = resources->app->supervision; setup.dedicated_threads) {
-    supervision->open(setup.directory + ".handlers");
+    machine_handle machine = store;
+    supervision->open(setup.directory + ".handlers", machine.store);
     resources->watchdog = start_watchdog(node, supervision, {handlers, effects});
   }
   if (app->tracing && setup.dedicated_threads) {

@@ -52,7 +52,9 @@ void overwrite_file(const std::string& path, const std::string& content) {
     ::close(file);
 }
 
-void save_copy(const std::string& directory, metadata_copy copy) {
+void save_copy(const std::string& directory, metadata_copy copy, detail::storage_calls& calls) {
+  detail::storage_calls::scope pending{calls, "saving the schema in", directory,
+                                       detail::storage_calls::write_extra_time};
   std::string content{encode(copy).view()};
   overwrite_file(copy_path(directory), encode_number(hash64(content)) + content);
   if (auto current = parse_catalog(copy.values[catalog_key]))
@@ -72,12 +74,14 @@ using release_watcher = cafx::typed<void(partition_map_changed), void(retry_acce
 class release_watcher_impl final : public release_watcher::base {
 public:
   release_watcher_impl(caf::actor_config& config, caf::actor_addr node, std::shared_ptr<const application> app,
-                       local_release release, const detail::durable_setup& setup)
+                       local_release release, const detail::durable_setup& setup,
+                       std::shared_ptr<detail::store_health> store)
     : release_watcher::base{config},
       node_{std::move(node)},
       app_{std::move(app)},
       release_{std::move(release)},
       directory_{setup.directory},
+      store_{std::move(store)},
       writer_{{.system = &system(), .dedicated_threads = setup.dedicated_threads}} {}
 
   const char* name() const override {
@@ -212,13 +216,15 @@ private:
   /// The pool also completes the last write if the node stops at once.
   void save() {
     if (metadata_copy latest{map_->cluster, map_->metadata}; std::exchange(release_.saved, latest) != latest)
-      writer_.submit({{}, [directory = directory_, latest] { save_copy(directory, latest); }});
+      writer_.submit(
+        {{}, [directory = directory_, store = store_, latest] { save_copy(directory, latest, store->file_calls); }});
   }
 
   caf::actor_addr node_;
   std::shared_ptr<const application> app_;
   local_release release_;
   std::string directory_;
+  std::shared_ptr<detail::store_health> store_;
   blocking_pool writer_;
   std::shared_ptr<spdlog::logger> log_ = component_logger("actors");
   std::shared_ptr<const partition_map> map_ = std::make_shared<partition_map>();
@@ -247,10 +253,10 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
 }
 
 void watch_release(const raft_actor& node, std::shared_ptr<const application> app, local_release release,
-                   const detail::durable_setup& setup) {
+                   const detail::durable_setup& setup, std::shared_ptr<detail::store_health> store) {
   auto& system = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
   release_watcher watcher =
-    system.spawn<release_watcher_impl>(node.address(), std::move(app), std::move(release), setup);
+    system.spawn<release_watcher_impl>(node.address(), std::move(app), std::move(release), setup, std::move(store));
   subscribe_to<partition_map_changed>(
     node, [watcher](const partition_map_changed& event) { caf::anon_send(watcher, event); });
   node->attach_functor([weak = watcher.address()] { caf::anon_send_exit(weak, caf::exit_reason::user_shutdown); });

@@ -30,6 +30,6 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
 
 /// The watcher ends with `node`, and stops it if the cluster rejects the release.
 void watch_release(const raft_actor& node, std::shared_ptr<const application> app, local_release release,
-                   const detail::durable_setup& setup);
+                   const detail::durable_setup& setup, std::shared_ptr<detail::store_health> store);
 
 } // namespace kommander::durable

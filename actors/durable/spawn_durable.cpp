@@ -189,7 +189,7 @@ public:
   failure_or<durable_node> serve(const raft_actor& node) override {
     if (auto started = start_hosts(node, store_, app_, counters_, setup_); !started)
       return started.error();
-    watch_release(node, app_, std::move(release_), setup_);
+    watch_release(node, app_, std::move(release_), setup_, machine().store);
     client_accessor client{node, options_.timeout, setup_.seed};
     target_->store(std::make_shared<served_node>(served_node{node.address(), client.batcher_}));
     return durable_node{node, std::move(client)};

@@ -242,6 +242,10 @@ void status_collector::add_application_report(node_status found, status_handler 
 static void add_store_health(const disk_state& disk, node_status& to) {
   for (const auto& store : disk.stores()) {
     auto state = store->describe();
+    if (disk.hangs) {
+      state.blocker = "a disk does not respond";
+      state.needs_restart = false; // a new process would hang too
+    }
     if (!state.failure.empty())
       to.store_failure = state.failure + (state.blocker.empty() ? "" : ". It cannot be rebuilt yet: " + state.blocker);
     if (state.needs_restart) {

@@ -60,6 +60,17 @@ time_span scrub_delay_after(std::uint64_t size) {
   return std::chrono::milliseconds{10 + size * 1000 / scrub_bytes_per_second};
 }
 
+/// Registers file operations that bypass `store_env`.
+[[nodiscard]] detail::storage_calls::scope direct_call(detail::store_health& health, std::string_view action,
+                                                       std::string_view target) {
+  return {health.file_calls, action, target, detail::storage_calls::write_extra_time};
+}
+
+void save_manifest_size(rocksdb::DB& db, detail::store_health& health) {
+  auto pending = direct_call(health, "writing manifest-size in", db.GetName());
+  detail::record_manifest_size(db);
+}
+
 /// Replaces RocksDB's LOG file. RocksDB would write to it again after an error, and abort the process.
 class null_logger final : public rocksdb::Logger {
 public:
@@ -87,7 +98,7 @@ public:
   }
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
-    detail::record_manifest_size(*db);
+    save_manifest_size(*db, *health_);
     flush_gate_.update([this] { ++flush_gate_.completed_flushes; });
   }
 
@@ -312,7 +323,7 @@ void database::open() {
     throw std::runtime_error{outcome.ToString()};
   }
   flush_gate_.update([&] { flush_gate_.db = db_.get(); }); // keeps the error of an early compaction
-  detail::record_manifest_size(*db_);
+  save_manifest_size(*db_, *health);
   reclaim_ = {};
   scrub_ = {};
   reclaim_space();
@@ -380,6 +391,7 @@ void database::replace() {
   std::unique_lock guard{db_mutex_, std::try_to_lock};
   if (!guard)
     return health->record_blocker("an application handler still reads it. If this persists, restart the node");
+  auto pending = direct_call(*health, "setting aside", directory());
   try {
     if (db_) // otherwise an earlier attempt has already counted this rebuild
       disk_layout().begin_set_aside();
@@ -394,9 +406,19 @@ void database::replace() {
 }
 
 void database::remove_failed_files() {
-  if (auto state = health->describe(); state.failure.empty() && !state.is_rebuilding)
-    for (const auto& file : disk_layout().failed_databases())
-      std::filesystem::remove_all(file);
+  if (auto state = health->describe(); !state.failure.empty() || state.is_rebuilding)
+    return;
+  std::vector<std::string> paths; // one call per file, because a large database takes long to delete
+  for (auto pending = direct_call(*health, "listing", directory());
+       const auto& failed : disk_layout().failed_databases()) {
+    for (const auto& file : std::filesystem::directory_iterator{failed})
+      paths.push_back(file.path());
+    paths.push_back(failed);
+  }
+  for (const auto& path : paths) {
+    auto pending = direct_call(*health, "deleting", path);
+    std::filesystem::remove_all(path);
+  }
 }
 
 time_span database::scrub() {
@@ -429,6 +451,7 @@ time_span database::verify_after_failure() {
 
 /// A node that fails to start loses its vote, which is worse than a stopped store.
 bool database::would_open() const {
+  auto pending = direct_call(*health, "checking", directory());
   auto probe = directory() + "/probe";
   constexpr auto should_sync = true;
   auto& files = *env_->GetFileSystem();
@@ -740,7 +763,8 @@ std::string database::erase_removed(std::atomic<bool>& cancelled) {
   using names = rocksdb::DB::Properties;
   std::shared_lock guard{db_mutex_};
   require_running();
-  if (!health->describe().failure.empty() || !disk_layout().failed_databases().empty())
+  if (auto pending = direct_call(*health, "listing", directory());
+      !health->describe().failure.empty() || !disk_layout().failed_databases().empty())
     return "its store has failed, and the old files stay in " + directory() + " until it is rebuilt";
   if (property(names::kNumSnapshots) > 0)
     return "a backup, a check or a snapshot transfer is reading its store";
@@ -763,7 +787,10 @@ std::string database::erase_removed(std::atomic<bool>& cancelled) {
 /// replaces it only when it is full, so we flush two files with a huge tombstone, and compact them away.
 rocksdb::Status database::replace_manifest() {
   std::string old;
-  std::ifstream{directory() + "/CURRENT"} >> old;
+  {
+    auto pending = direct_call(*health, "reading CURRENT in", directory());
+    std::ifstream{directory() + "/CURRENT"} >> old;
+  }
   for (auto i = 0; i < 2; ++i) {
     rocksdb::WriteBatch batch;
     require_ok(batch.Delete(std::string(manifest_bytes_max / 2, 'q')));
@@ -774,7 +801,8 @@ rocksdb::Status database::replace_manifest() {
   options.exclusive_manual_compaction = false;
   rocksdb::Slice first{"q"};
   auto outcome = db_->CompactRange(options, &first, nullptr);
-  detail::record_manifest_size(*db_);
+  save_manifest_size(*db_, *health);
+  auto pending = direct_call(*health, "deleting", old);
   for (auto tries = 0; outcome.ok() && std::filesystem::exists(directory() + "/" + old); ++tries) {
     std::this_thread::sleep_for(std::chrono::milliseconds{10}); // a background thread deletes it
     if (tries == 1000)

@@ -19,9 +19,6 @@ using rocksdb::IOStatus;
 
 constexpr int read_backoff_min_micros = 25'000;
 
-/// A busy disk may need long for a flush or a compaction. If entries have to wait for one, their replica notices by itself.
-constexpr std::chrono::seconds background_extra_time{55};
-
 /// How a store calls its file system.
 struct file_access {
   rocksdb::Env& env;
@@ -36,7 +33,7 @@ struct file_access {
   }
 
   IOStatus background(std::string_view action, const std::string& path, const auto& call) const {
-    return timed(action, path, call, background_extra_time);
+    return timed(action, path, call, detail::storage_calls::write_extra_time);
   }
 
   /// Repeats a read that has failed with `outcome`. The first retry is immediate.

@@ -17,6 +17,10 @@ constexpr std::uint64_t reopen_free_bytes = std::uint64_t{16} << 20;
 /// Maximum retries between reopens. Reopening reads the whole log, and free space does not reveal an exhausted quota.
 constexpr unsigned reopen_backoff_max = 32;
 
+/// An erasure that rewrites the log more slowly, or for longer, counts as hung.
+constexpr std::uint64_t rewrite_bytes_per_second_min = std::uint64_t{8} << 20;
+constexpr std::uint64_t rewrite_seconds_max = 3600;
+
 } // namespace
 
 bool log_reflects_writes(const recovered_partition& found, partition_id partition,
@@ -111,7 +115,9 @@ failure reopening_wal::reason() {
 // -- changes ----------------------------------------------------------------------------------------------------------
 
 template <class F>
-failure_or<done> reopening_wal::change(F apply) {
+failure_or<done> reopening_wal::change(F apply, time_span extra_time) {
+  detail::storage_calls::scope pending{state_->log_calls, "writing", "the log",
+                                       detail::storage_calls::write_extra_time + extra_time};
   if (out_of_space_)
     reopen_if_space();
   std::shared_lock shared{log_mutex_};
@@ -188,7 +194,11 @@ failure_or<done> reopening_wal::drop(partition_id partition) {
 }
 
 failure_or<done> reopening_wal::erase_removed() {
-  auto erased = change([&] { return log_->erase_removed(); });
+  // A log does not report its size, but it cannot be larger than what its disk holds.
+  auto disk = state_->facts();
+  auto used_bytes = disk.disk_bytes - std::min(disk.disk_bytes, disk.free_bytes);
+  std::chrono::seconds rewrite_time{std::min(used_bytes / rewrite_bytes_per_second_min, rewrite_seconds_max)};
+  auto erased = change([&] { return log_->erase_removed(); }, rewrite_time);
   if (!erased && erased.error().code == status::storage_failed) // only a write shows whether the log has stopped
     (void)set_metadata("erasure_probe", "1");
   return erased;

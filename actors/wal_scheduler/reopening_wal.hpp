@@ -60,7 +60,7 @@ public:
 
 private:
   template <class F>
-  failure_or<done> change(F apply);
+  failure_or<done> change(F apply, time_span extra_time = {});
   failure_or<done> record_failure(failure_or<done> outcome);
   failure_or<done> write_missing(std::span<const partition_write> writes);
   void reopen_if_space();

@@ -175,7 +175,8 @@ crash_log::~crash_log() {
     ::close(file_);
 }
 
-std::vector<run_record> crash_log::open(const std::string& path) {
+std::vector<run_record> crash_log::open(const std::string& path, std::shared_ptr<detail::store_health> store) {
+  store_ = std::move(store);
   auto log = component_logger("durable");
   file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   std::vector<run_record> all;
@@ -212,15 +213,22 @@ bool crash_log::expects_kill() const noexcept {
 }
 
 void crash_log::note(const entry& current, const run_record& record) const noexcept {
-  write(current.running_index_, &record, 1);
+  timed_write(current.running_index_, &record, 1);
 }
 
 void crash_log::save(std::vector<run_record> records, bool is_shutting_down) {
   if (!is_shutting_down)
     records = with_kills(std::move(records));
   records.resize(std::min(std::max(records.size(), saved_.size()), saved_records_max));
-  if (records != saved_ && write(0, records.data(), records.size()))
+  if (records != saved_ && timed_write(0, records.data(), records.size()))
     saved_ = std::move(records);
+}
+
+bool crash_log::timed_write(std::size_t index, const run_record* first, std::size_t count) const noexcept {
+  if (!store_)
+    return write(index, first, count);
+  detail::storage_calls::scope pending{store_->file_calls, "writing", "the crash log"};
+  return write(index, first, count);
 }
 
 bool crash_log::write(std::size_t index, const run_record* first, std::size_t count) const noexcept {

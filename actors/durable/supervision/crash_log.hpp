@@ -10,6 +10,7 @@
 #include <atomic>
 
 #include "actors/durable/protocol.hpp"
+#include "kommander/detail/store_health.hpp"
 
 namespace kommander::durable {
 
@@ -90,7 +91,8 @@ public:
   ~crash_log();
 
   /// Returns the failed runs of earlier processes, and logs the interrupted ones. A file error only logs a warning.
-  std::vector<run_record> open(const std::string& path);
+  /// `save` and `note` count as file calls of `store`.
+  std::vector<run_record> open(const std::string& path, std::shared_ptr<detail::store_health> store);
 
   /// Replaces the saved records. One thread at a time may call it.
   /// A shutdown ends the series of kills.
@@ -119,9 +121,13 @@ public:
 private:
   bool write(std::size_t index, const run_record* first, std::size_t count) const noexcept;
 
+  /// Lets the node notice a hang. Unlike `write`, it is not async-signal-safe.
+  bool timed_write(std::size_t index, const run_record* first, std::size_t count) const noexcept;
+
   [[nodiscard]] std::vector<run_record> with_kills(std::vector<run_record> records) const;
 
   int file_ = -1;
+  std::shared_ptr<detail::store_health> store_; ///< May be null.
   std::atomic<const entry*> entries_ = nullptr;
   std::vector<run_record> saved_;
   kill_history kills_;

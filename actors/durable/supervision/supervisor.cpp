@@ -80,8 +80,8 @@ void supervisor::read_disk(const std::function<void()>& read) {
   read();
 }
 
-void supervisor::open(const std::string& path) {
-  auto failed = log_.open(path);
+void supervisor::open(const std::string& path, std::shared_ptr<detail::store_health> store) {
+  auto failed = log_.open(path, std::move(store));
   std::scoped_lock lock{mutex_};
   is_open_ = true;
   for (const auto& each : failed)

@@ -59,7 +59,7 @@ public:
   explicit supervisor(supervision_limits settings = {}) : limits{settings} {}
 
   /// Loads the incidents of earlier processes. Call it before any code runs.
-  void open(const std::string& path);
+  void open(const std::string& path, std::shared_ptr<detail::store_health> store = nullptr);
 
   /// Runs `read`. If it stalls, that is the disk's fault, and the calling handler's time stands still.
   /// Throws `run_aborted` in an abandoned thread, which ends an endless loop over a table.

@@ -20,6 +20,9 @@ class storage_calls {
   };
 
 public:
+  /// A busy disk may need long for a flush or a compaction. If entries have to wait for one, their replica notices by itself.
+  static constexpr std::chrono::seconds write_extra_time{55};
+
   /// Registers a call for its own lifetime. It must not include application code, whose delays are not the disk's fault.
   class scope {
   public:

@@ -4,6 +4,7 @@
 #include "tests/unit/durable/manual_partition.hpp"
 
 #include "actors/durable/admin/queries.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
 #include "tests/unit/durable/probe.hpp"
@@ -138,6 +139,18 @@ CAF_TEST(a stalled disk and a slow effect and a shutdown suspend nothing) {
   supervision().stop();
   tick_for(2s);
   CAF_CHECK(abandoned == 3 && !supervision().await_tick() && !supervision().find_suspension(ann, "add"));
+}
+
+CAF_TEST(a write to the crash log is a pending file call) {
+  test::temporary_directory scratch;
+  auto health = std::make_shared<kommander::detail::store_health>();
+  crash_log file;
+  file.open(scratch / "handlers", health);
+  std::jthread writer{[&](const std::stop_token& stop) {
+    for (std::int64_t time = 0; !stop.stop_requested(); ++time)
+      file.save({run_record{.time = time}}, false);
+  }};
+  CAF_CHECK(test::eventually([&] { return health->file_calls.find_overdue(0s, 0s) == "writing the crash log"; }));
 }
 
 CAF_TEST(an incident outlives its process until it is committed) {

@@ -3,7 +3,12 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/unit/store/direct_store.hpp"
 #include "tests/unit/store/threaded_store.hpp"
 #include "tests/unit/wal/failing_disk.hpp"
@@ -473,6 +478,38 @@ CAF_TEST(lookups and scans and the scrub are pending file calls while they read)
     CAF_CHECK(reads > 0);
     x.env.plan->before_read = [] {};
   }
+}
+
+CAF_TEST(files that the store opens by itself are pending file calls while they hang) {
+  flaky_database x;
+  auto becomes_overdue = [&](const char* action) {
+    return test::eventually([&] { return contains(x.db.health->file_calls.find_overdue(1min, 5s), action); });
+  };
+  auto replace_with_pipe = [&](const char* name) {
+    auto path = x.db.directory() + "/" + name;
+    fs::remove(path);
+    CAF_REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
+    return path;
+  };
+  auto sizes = replace_with_pipe("manifest-size");
+  auto full = ::open(sizes.c_str(), O_RDWR | O_NONBLOCK);
+  std::string buffer(std::size_t{1} << 20, 'x');
+  CAF_REQUIRE(::write(full, buffer.data(), buffer.size()) > 0);
+  x.write("small", "value");
+  std::jthread syncer{[&] { x.db.sync(); }};
+  CAF_CHECK(becomes_overdue("manifest-size"));
+  fs::remove(sizes);
+  CAF_CHECK(::read(full, buffer.data(), buffer.size()) > 0);
+  syncer.join();
+  ::close(full);
+
+  auto rebuilds = replace_with_pipe("rebuilds");
+  x.db.health->stop("an error");
+  std::jthread replacer{[&] { x.db.replace(); }};
+  CAF_CHECK(becomes_overdue("setting aside"));
+  std::ofstream{rebuilds}.close();
+  replacer.join();
+  CAF_CHECK_EQUAL(x.db.health->epoch(), 1U);
 }
 
 CAF_TEST(an idle leader with a hung store transfers leadership and is not ready until the call returns) {

@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "actors/common/disk_state.hpp"
+#include "actors/wal_scheduler/reopening_wal.hpp"
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 #include "tests/unit/wal_scheduler/scripted_wal.hpp"
 
@@ -154,6 +155,25 @@ CAF_TEST(a read becomes overdue only while it runs) {
   run();
   CAF_CHECK(overdue == (std::vector<std::string>{"", "reading the log"}));
   CAF_CHECK_EQUAL(after_a_second(), "");
+}
+
+CAF_TEST(a write becomes overdue after a minute and an erasure later on a fuller disk) {
+  auto minutes = 0;
+  auto hang = [&] {
+    minutes = 0;
+    while (minutes < 100 && disk->log_calls.find_overdue(std::chrono::minutes{1}, std::chrono::seconds{5}).empty())
+      ++minutes;
+    return std::nullopt;
+  };
+  auto hanging = std::make_unique<scripted_wal>();
+  hanging->before_write = [&](const auto&) { return hang(); };
+  hanging->before_erasure = hang;
+  reopening_wal wrapped{std::move(hanging), {}, disk};
+  CAF_CHECK(wrapped.write({}).ok() && minutes == 1);
+  disk_report facts;
+  facts.disk_bytes = std::uint64_t{4800} << 20;
+  disk->set(facts);
+  CAF_CHECK(wrapped.erase_removed().ok() && minutes == 11);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -31,12 +31,18 @@ public:
   std::function<std::optional<failure>(const group&)> before_write = [](const group&) { return std::nullopt; };
 
   std::function<void()> before_read = [] {};
+  std::function<void()> before_erasure = [] {};
 
   /// Failure of `read` and `recover`, if any.
   std::optional<failure> read_fault;
 
   /// Failure of `drop` and `set_metadata`, if any.
   std::optional<failure> other_fault;
+
+  failure_or<done> erase_removed() override {
+    before_erasure();
+    return log_->erase_removed();
+  }
 
   failure_or<recovered_partition> recover(partition_id partition) override {
     if (read_fault)
