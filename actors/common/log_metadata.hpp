@@ -35,6 +35,9 @@ inline constexpr std::string_view not_initial_member = "none";
 /// Metadata key that has a value if the node is a read-only member. It is written before `initial_members_key`.
 inline constexpr const char* read_only_key = "read_only";
 
+/// Metadata key that is "1" from a node's request for a restart until its replicas have run for a while without a stop.
+inline constexpr const char* restart_key = "restart_requested";
+
 /// Returns the ids, separated by commas.
 inline std::string format_node_list(const std::vector<raft_id>& ids) {
   std::string result;

@@ -95,6 +95,7 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.slow_commits = shared_.slow_commits;
   parts.counters = node_.counters;
   parts.disk = node_.disk;
+  parts.stops = shared_.stops;
   parts.proposals = std::make_shared<budget_share>(shared_.queued);
   parts.writes = std::make_shared<budget_share>(shared_.writing);
   parts.links = node_.links;
@@ -197,6 +198,7 @@ void hosted_replicas::drop(partition_id id) {
 }
 
 void hosted_replicas::recover(partition_id id) {
+  shared_.stops->remove(id);
   if (!logs_.reader_of(id))
     return report_start_failure(id, "the actor that reads its log has ended");
   ++pending_recoveries_;
@@ -356,8 +358,13 @@ bool hosted_replicas::on_down(const caf::down_msg& down) {
   if (!node_.is_running())
     return true;
   publish_routes();
-  if (leadership_.failure(id).empty())
-    on_failure_({id, "its actor has ended: " + cafx::describe(node_.system(), down.reason)});
+  shared_.stops->remove(id);
+  if (leadership_.failure(id).empty()) {
+    auto reason = cafx::describe(node_.system(), down.reason);
+    if (hosting_.should_host(id) && reason.find("broken invariant") == std::string::npos)
+      shared_.stops->add(id, curable_stops::cause::process);
+    on_failure_({id, "its actor has ended: " + reason});
+  }
   hosting_.on_stopped(id);
   if (restarts_.contains(id))
     await_writes(id);

@@ -22,6 +22,7 @@ struct replica_resources {
   std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{});
   std::shared_ptr<active_partitions> active = std::make_shared<active_partitions>();
   std::shared_ptr<election_limiter> elections = std::make_shared<election_limiter>();
+  std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>();
   std::shared_ptr<throttled_logger> logger = std::make_shared<throttled_logger>(component_logger("partition"));
   std::shared_ptr<const std::vector<raft_id>> maintenance = std::make_shared<const std::vector<raft_id>>();
 };

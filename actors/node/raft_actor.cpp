@@ -8,6 +8,7 @@
 #include "actors/node/load_meter.hpp"
 #include "actors/node/node_metadata.hpp"
 #include "actors/node/request_router.hpp"
+#include "actors/node/restart_advisor.hpp"
 #include "actors/node/shutdown_sequence.hpp"
 #include "actors/node/status.hpp"
 #include "actors/node/store_rebuild.hpp"
@@ -29,7 +30,8 @@ public:
       metadata_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
       replicas_{node_, parts, logs_, shared_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
-      helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.reports)} {}
+      helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.reports)},
+      restart_{node_, logs_, leadership_, *shared_.stops, parts.has_tried_restart} {}
 
   const char* name() const override {
     return "kommander.raft";
@@ -129,6 +131,8 @@ public:
       [this](const map_update& x) { on_map_update(x); },
       [this](wal_recovered& x) { replicas_.on_recovered(x); },
       [this](const wal_metadata_set& x) {
+        if (x.key == restart_key)
+          return restart_.on_stored(x);
         if (x.key != hosted_record::name)
           return metadata_.on_stored(x);
         replicas_.core().on_recorded(x.failure.empty());
@@ -237,6 +241,7 @@ private:
     logs_.measure_disks();
     notifier_.watch_disks();
     rebuild_.tick();
+    restart_.tick();
     erasures_.tick();
     waits_.expire_joins();
     waits_.cancel_orphaned_waits();
@@ -354,6 +359,7 @@ private:
   member_links members_;
   hosted_replicas replicas_;
   helper_actors helpers_;
+  restart_advisor restart_;
   subscribers events_{node_, leadership_};
   leader_locator locator_{node_, leadership_, members_};
   replica_notifier notifier_{node_, replicas_.running(), shared_, leadership_};

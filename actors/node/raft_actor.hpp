@@ -66,6 +66,7 @@ struct node_parts : node_environment {
   clock_source clocks;
   std::uint8_t format = 1;                ///< Newest format in the log.
   std::uint32_t used_machine_version = 1; ///< The cluster's state machine version, according to the log.
+  bool has_tried_restart = false;         ///< See `restart_key`.
   std::vector<event_listener> listeners;
   discovery_ptr discovery; ///< Sends `contacts_found`; stopped by the node. May be null.
   std::vector<std::function<application_report()>> reports;

@@ -430,6 +430,8 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   auto starts = record_start(*node.log);
   if (!starts)
     return starts.error();
+  auto restart = node.log->get_metadata(restart_key);
+  node.has_tried_restart = !restart || *restart == "1";
   auto stored = node.log->get_metadata(known_starts_key);
   if (!stored)
     return stored.error();

@@ -232,7 +232,7 @@ void status_collector::add_application_report(node_status found, status_handler 
     .then(
       [=](report_result& response) {
         if (response.content.restart_reason.empty())
-          response.content.restart_reason = result->application.restart_reason; // the store's, if any
+          response.content.restart_reason = result->application.restart_reason; // the node's own, if any
         result->application = std::move(response.content);
         next(std::move(*result));
       },
@@ -310,6 +310,7 @@ node_status status_collector::local_status() {
   result.disk_full = disk.level == disk_level::full;
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();
+  result.application.restart_reason = node_.restart_reason;
   add_store_health(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(
     std::max(node_.counters->overload.duration(node_.now()), node_.counters->client_overload->duration(node_.now())));

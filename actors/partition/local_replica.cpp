@@ -9,6 +9,7 @@ local_replica::local_replica(caf::scheduled_actor& self, replica_owner& owner, c
     id{parts.options.partition},
     links{*parts.links},
     log{*parts.logger},
+    stops{*parts.stops},
     ticket_clock{*parts.clock},
     batcher{parts.options.append_bytes_max},
     owner_{owner},
@@ -124,6 +125,7 @@ void local_replica::fail(std::string reason) {
   if (!failure_.empty())
     return;
   failure_ = std::move(reason);
+  stops.remove(id); // this failure outweighs an earlier halt
   owner_.on_failure();
 }
 

@@ -197,6 +197,7 @@ public:
   const partition_id id;
   const node_directory& links;
   throttled_logger& log;
+  curable_stops& stops;
   node_clock& ticket_clock;
   append_batcher batcher;
   stopwatch steady;

@@ -15,6 +15,7 @@
 #include "actors/common/node_counters.hpp"
 #include "actors/partition/compaction/compaction_core.hpp"
 #include "actors/partition/compaction/log_tail.hpp"
+#include "actors/partition/curable_stops.hpp"
 #include "actors/partition/election_limiter.hpp"
 #include "actors/partition/leadership.hpp"
 #include "actors/partition/snapshot/snapshot_limiter.hpp"
@@ -140,7 +141,8 @@ struct partition_parts : partition_settings {
   std::shared_ptr<node_counters> counters;                                                ///< Node-wide.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition refunds it.
   std::shared_ptr<budget_share> writes;    ///< Budget for entries that are not on disk yet.
-  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>(); ///< Node-wide.
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();        ///< Node-wide.
+  std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>(); ///< Node-wide.
   std::shared_ptr<const node_directory> links;
   std::shared_ptr<node_clock> clock;           ///< Node-wide.
   std::shared_ptr<active_partitions> active;   ///< Node-wide.

@@ -36,6 +36,16 @@ auto throwing_on(const std::size_t& victim) {
   };
 }
 
+/// Lets the nodes decide, and returns those that fail `/livez`, as in "13".
+std::string asking_for_restart(test_cluster& cluster) {
+  cluster.scheduler.run_for(30s);
+  std::string numbers;
+  for (auto each : cluster.up())
+    if (!cluster.respond(each, get_status{}).application.restart_reason.empty())
+      numbers += std::to_string(each);
+  return numbers;
+}
+
 } // namespace
 
 CAF_TEST(an entry that the state machine rejects is reported and delivery continues) {
@@ -273,6 +283,7 @@ CAF_TEST(a broken invariant stops only its partition on its node) {
   CAF_REQUIRE_EQUAL(seen.partitions.size(), 1u);
   CAF_CHECK_EQUAL(seen.partitions[0].failure,
                   "partition 1: broken invariant: the configuration in effect is not in the log");
+  CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
   CAF_CHECK(cluster.propose(cluster.leader_of(p), p, "after").code == status::success);
 }
 
@@ -296,4 +307,52 @@ CAF_TEST(each partition gets its own state machine from a factory) {
   CAF_REQUIRE_EQUAL(journals.size(), 3u);
   CAF_CHECK_EQUAL(journals[p]->size(p), 0u);
   CAF_CHECK_EQUAL(journals[partition_id{2}]->size(partition_id{2}), 1u);
+}
+
+CAF_TEST(a node whose state machine has ended asks for one restart until that has helped) {
+  for (std::size_t nodes : {1U, 3U}) {
+    std::map<std::size_t, caf::actor_addr> machines;
+    auto make = [&](caf::actor_system& system, std::size_t number) {
+      auto made = spawn_idle_machine(system, number);
+      machines[number] = made.plain.address();
+      return made;
+    };
+    test_cluster cluster{make, {.nodes = nodes}};
+    auto end_machine = [&] { caf::anon_send_exit(machines[1], caf::exit_reason::kill); };
+    cluster.start_all();
+    CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
+    for (std::string expected : {"1", "", ""}) {
+      end_machine();
+      CAF_CHECK_EQUAL(asking_for_restart(cluster), expected);
+      cluster.crash(1);
+      cluster.start_all();
+      CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
+    }
+    if (nodes == 1) {
+      cluster.scheduler.run_for(30min);
+      end_machine();
+      CAF_CHECK_EQUAL(asking_for_restart(cluster), "1");
+    }
+    machines.clear();
+  }
+}
+
+CAF_TEST(a node that has thrown asks for a restart only while a majority has applied the entry and can do without it) {
+  for (std::size_t nodes : {1U, 3U}) {
+    std::size_t victim = 1;
+    test_cluster cluster{throwing_on(victim), {.nodes = nodes}};
+    cluster.start_all();
+    propose poison;
+    poison.partition = p;
+    poison.payloads.push_back(bytes{"poison"});
+    cluster.at_leader(poison);
+    CAF_CHECK_EQUAL(asking_for_restart(cluster), nodes == 1 ? "" : "1");
+    if (nodes == 1)
+      continue;
+    cluster.stop(3);
+    CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
+    victim = 3;
+    CAF_REQUIRE(cluster.start(3).ok());
+    CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
+  }
 }

@@ -51,14 +51,16 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
 
 void machine_driver::send_to_machine(const caf::strong_actor_ptr& machine, caf::message request,
                                      cafx::response_handler on_response) {
-  if (pending_requests_++ == 0)
-    last_response_at_ = replica_.now();
+  if (requests_.pending++ == 0)
+    requests_.last_response_at = replica_.now();
   auto handler = [this, callback = std::move(on_response)](cafx::message_content* content, const caf::error& reason) {
-    --pending_requests_;
+    --requests_.pending;
     queries_.waiting_since.reset();
-    last_response_at_ = replica_.now();
+    requests_.last_response_at = replica_.now();
     check_store();
     auto has_recovered = halted_by(halt_cause::silent) && replica_.is_running() && !delivery.has_given_up();
+    if (halted_by(halt_cause::silent) && replica_.is_running() && delivery.has_given_up())
+      replica_.stops.add(replica_.id, curable_stops::cause::process); // the next entries are only in the log
     if (has_recovered) {
       replica_.log.info("{}: the state machine responds again", replica_.name());
       resume();
@@ -71,7 +73,7 @@ void machine_driver::send_to_machine(const caf::strong_actor_ptr& machine, caf::
 }
 
 std::optional<time_span> machine_driver::silent_for() const {
-  return pending_requests_ > 0 ? std::optional{replica_.now() - last_response_at_} : std::nullopt;
+  return requests_.pending > 0 ? std::optional{replica_.now() - requests_.last_response_at} : std::nullopt;
 }
 
 std::string machine_driver::text_of(const caf::error& reason) const {
@@ -293,6 +295,10 @@ void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
   if (has_lost_state() && cause != halt_cause::store_failed && cause != halt_cause::ended)
     return;
   replica_.log.error("{}", reason);
+  if (cause == halt_cause::thrown && replica_.id) // partition 0 stays available even if all replicas have thrown
+    replica_.stops.add(replica_.id, curable_stops::cause::entry);
+  else
+    replica_.stops.remove(replica_.id);
   auto ticket = at ? delivery.sent().front().ticket : hlc_timestamp{};
   halt_ = machine_halt{cause, std::move(reason), at, ticket, replica_.now(), transfer_backoff_min};
   if (cause == halt_cause::rejected_import && core.is_leader()) // a rollback follows, which a transfer would only delay
@@ -300,6 +306,13 @@ void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
   if (core.restrictions().awaits_machine()) // partition 0 proceeds without the state machine's response
     replica_.step(machine_index_input{});
   owner_.on_halt();
+}
+
+void machine_driver::resume() {
+  if (has_lost_state())
+    return;
+  halt_.reset();
+  replica_.stops.remove(replica_.id);
 }
 
 void machine_driver::halt_or_fail(halt_cause cause, std::string reason) {
@@ -317,9 +330,11 @@ void machine_driver::halt_for_missing_entries() {
 }
 
 void machine_driver::on_ended(const std::string& cause) {
-  if (replica_.is_running() && !halted_by(halt_cause::ended))
-    halt_or_fail(halt_cause::ended,
-                 name() + " has ended" + cause + (replica_.id ? "" : ". Partition 0 continues without it"));
+  if (!replica_.is_running() || halted_by(halt_cause::ended))
+    return;
+  halt_or_fail(halt_cause::ended,
+               name() + " has ended" + cause + (replica_.id ? "" : ". Partition 0 continues without it"));
+  replica_.stops.add(replica_.id, curable_stops::cause::process);
 }
 
 void machine_driver::on_thrown(const std::string& thrown) {
@@ -354,6 +369,7 @@ void machine_driver::resume_if_entry_skipped() {
   if (delivery.has_given_up()) { // the next entries are only in the log
     halt_->reason = entry_text + " of " + replica_.name()
                     + " is removed; restart this node, so that its state machine receives the next entries";
+    replica_.stops.add(replica_.id, curable_stops::cause::process);
     return;
   }
   replica_.log.warn("{}: {} is removed; the state machine continues with the next entry", replica_.name(), entry_text);

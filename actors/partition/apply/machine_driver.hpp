@@ -175,10 +175,7 @@ public:
   /// Keeps partition 0 running without its state machine, which is missing compacted entries.
   void halt_for_missing_entries();
 
-  void resume() noexcept {
-    if (!has_lost_state())
-      halt_.reset();
-  }
+  void resume();
 
   /// Returns the response to requests during a halt.
   [[nodiscard]] operation_result halt_error() const;
@@ -271,6 +268,11 @@ private:
     time_point sent_at{};
   };
 
+  struct request_watch {
+    std::size_t pending = 0;
+    time_point last_response_at{}; ///< Also reset by the first request after an idle period.
+  };
+
   struct query_watch {
     std::size_t pending = 0;
     std::optional<time_point> waiting_since; ///< In running time. Any response of the state machine resets it.
@@ -291,10 +293,9 @@ private:
   replica_owner& owner_;
   time_histogram& apply_times_;
   apply_stall_detector stall_detector_;
+  request_watch requests_;
   query_watch queries_;
   bool has_hung_disk_ = false;
-  std::size_t pending_requests_ = 0;
-  time_point last_response_at_{}; ///< Also reset by the first request after an idle period.
   bool delivering_ = false;
   bool is_abandoned_ = false;
   std::uint64_t unapplied_bytes_ = 0; ///< Upper bound on the size of the unapplied entries.
