@@ -80,11 +80,22 @@ void check_links(const cluster_view& view, raft_id node, const node_status& stat
   }
 }
 
-bool have_all_stores_failed(const cluster_view& view) {
-  return std::ranges::all_of(view.facts.map.roster.members, [&](const member_info& member) {
-    const auto* status = view.status_of(member.id);
+std::string store_remedy(const cluster_view& view, raft_id node) {
+  auto has_failed = [&](raft_id voter) {
+    const auto* status = view.status_of(voter);
     return status != nullptr && (!status->store_failure.empty() || status->store_rebuilding);
+  };
+  auto stranded = std::ranges::find_if(view.partitions, [&](const partition_view& partition) {
+    return partition.votes(node) && std::ranges::all_of(partition.voters, has_failed);
   });
+  if (stranded == view.partitions.end())
+    return "Check its disk, and keep the other nodes running. The node rebuilds the store by itself as soon as it can";
+  if (stranded->voters.size() == 1)
+    return "It has the only copy of a partition. Copy its data directory, and restart it. If the error returns, "
+           "restore a backup";
+  return "No node has an intact store to rebuild it from. Delete nothing, stop the clients, and copy all data "
+         "directories. Then restart a node whose store has failed, and the next one whenever this advice returns: a "
+         "rebuild collects the intact partitions of each. If it makes no progress, restore a backup";
 }
 
 void check_store(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {
@@ -94,11 +105,7 @@ void check_store(const cluster_view& view, raft_id node, const node_status& stat
   auto text = status.store_failure.empty()
                 ? fmt::format("The store of {} is incomplete, and needs the other replicas for its rebuild.", name)
                 : sentence(fmt::format("The store of {} has failed: {}", name, status.store_failure));
-  std::string remedy =
-    have_all_stores_failed(view)
-      ? "No node has an intact store, so a rebuild may be impossible. Delete nothing, and copy all data directories"
-      : "Check its disk, and keep the other nodes running. The node rebuilds the store by itself as soon as it can";
-  out.add(store_failed, node, text, remedy + "; see examples/server/handbook/failed-store.md.");
+  out.add(store_failed, node, text, store_remedy(view, node) + "; see examples/server/handbook/failed-store.md.");
 }
 
 void check_disk_health(const std::string& name, raft_id node, const node_status& status, finding_list& out) {

@@ -9,6 +9,9 @@ namespace {
 
 constexpr time_span survey_backoff_min = std::chrono::milliseconds{250}, survey_backoff_max = std::chrono::seconds{8};
 
+/// Failed stores start their rebuilds this far apart, so that each sees those of the others.
+constexpr time_span rebuild_stagger = 2 * survey_backoff_max;
+
 /// True if this replica has its state, and could send it as a leader.
 bool is_healthy_copy(const partition_status& replica) {
   return replica.failure.empty() && replica.restored && replica.votes && replica.leader.id && !replica.quarantined
@@ -25,14 +28,22 @@ struct store_rebuild::survey {
   node_status own = {};
   std::map<partition_id, std::uint64_t> found = {}; ///< Size of a healthy replica.
   std::set<partition_id> smaller = {}; ///< Partitions with a replica that seems healthy, but has less data.
+  std::set<partition_id> awaited = {}; ///< Partitions of this node that another rebuild still lacks.
+  int failed_predecessors = 0;         ///< Members with a lower id whose store has failed too.
   std::size_t outstanding = 0;
 
   void take(const node_status& other) {
+    if (!other.store_failure.empty() && other.self.id < own.self.id)
+      ++failed_predecessors;
     if (!other.store_failure.empty() || !other.log_failure.empty() || other.superseded)
       return;
     for (const auto& theirs : other.partitions) {
       auto mine = std::ranges::lower_bound(own.partitions, theirs.partition, {}, &partition_status::partition);
-      if (mine == own.partitions.end() || mine->partition != theirs.partition || !is_healthy_copy(theirs))
+      if (mine == own.partitions.end() || mine->partition != theirs.partition)
+        continue;
+      if (other.store_rebuilding && theirs.role != raft_role::failed && (!theirs.failure.empty() || theirs.reseeding))
+        awaited.insert(theirs.partition);
+      if (!is_healthy_copy(theirs))
         continue;
       // A store that still applies entries is often ahead of the others.
       if (was_stopped ? theirs.applied >= mine->applied : theirs.applied + 1 >= mine->first)
@@ -116,6 +127,12 @@ void store_rebuild::decide(survey& poll) {
       needed_bytes += healthy->second;
     else
       missing.push_back(replica.partition);
+  // A replica that seems healthy may have undetected damage, so two nodes must not give up their copies at the same time.
+  auto& possible_since = stores_[poll.store].possible_since;
+  if (!missing.empty() || !poll.awaited.empty())
+    possible_since.reset();
+  else if (!possible_since)
+    possible_since = node_.now();
   if (!missing.empty())
     store.record_blocker("no other node has reported a healthy replica of " + partitions_text(missing)
                          + ", so this may be the last copy. Start or repair the other nodes, or restore a backup");
@@ -127,6 +144,11 @@ void store_rebuild::decide(survey& poll) {
     store.record_blocker("a second copy needs " + std::to_string(needed_bytes) + " bytes, but only "
                          + std::to_string(poll.own.available_bytes)
                          + " are available. Free some space, or restart the node with an empty store directory");
+  else if (!poll.awaited.empty())
+    store.record_blocker(fmt::format("another node is rebuilding {}, and may need this copy",
+                                     partitions_text({poll.awaited.begin(), poll.awaited.end()})));
+  else if (node_.now() < *possible_since + poll.failed_predecessors * rebuild_stagger)
+    store.record_blocker("another failed store goes first");
   else if (!poll.was_stopped)
     store.stop(cause); // the next survey compares with the final state
   else

@@ -22,6 +22,7 @@ private:
     std::pair<bool, std::uint64_t> announced{}; ///< `is_stopped` and `epoch`, as last announced to the replicas.
     time_point next_survey{};
     time_span backoff{};
+    std::optional<time_point> possible_since = {}; ///< Since when the surveys have found all that a rebuild needs.
   };
 
   struct survey;

@@ -663,3 +663,48 @@ CAF_TEST(damage in a different partition on each node deletes no copy and promis
     CAF_CHECK_EQUAL(std::ranges::count_if(x.respond(1, get_diagnosis{}).findings, is_truthful), 3);
   }
 }
+
+CAF_TEST(restarting the failed nodes in turn repairs damage in a different partition on each) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    damaged_cluster x{3, seed};
+    auto marker = [](std::size_t number) { return "only-in-" + std::to_string(number); };
+    for (auto each : x.up()) {
+      auto key_hash = static_cast<std::uint32_t>(key_hash_max / 2 * (each - 1));
+      x.write("own", marker(each) + std::string(5000, 'x'), key_hash);
+      for (auto i = 0; i < 12; ++i, x.scheduler.run_for(150ms)) // the logs must not have the value
+        x.write("small", std::to_string(i), key_hash);
+    }
+    x.scheduler.run_for(10s);
+    for (auto each : x.up())
+      flip_bit(x.directory(each), marker(each));
+    for (auto each : x.up())
+      if (each == 1 || seed > 2) // otherwise the first rebuild finds the remaining damage
+        x.health[each]->stop("Corruption: a flipped bit");
+    auto is_stranded = [&] {
+      auto advises_restart = [](const finding& each) { return contains(each.remedy, "restart a node whose store"); };
+      return std::ranges::any_of(x.respond(1, get_diagnosis{}).findings, advises_restart);
+    };
+    x.scheduler.run_for(1min);
+    for (auto turn = seed; turn < seed + 12 && is_stranded(); ++turn) {
+      auto next = turn % 3 + 1;
+      if (x.state(next).store_failure.empty())
+        continue;
+      x.restart(next);
+      x.scheduler.run_for(1min);
+    }
+    CAF_REQUIRE(!is_stranded());
+    for (auto each : x.up()) {
+      auto has_value = [&] {
+        x.scheduler.run_for(1s);
+        query local{partition_id{each}, bytes{"own"}};
+        local.policy = read_policy::local;
+        local.forward = false;
+        return x.respond(each, local).response.view().starts_with("own=" + marker(each));
+      };
+      auto tries = 0;
+      while (!has_value() || x.state(each).store_rebuilding)
+        CAF_REQUIRE(++tries < 300);
+    }
+    x.check_replicas();
+  }
+}
