@@ -13,6 +13,13 @@ namespace kommander {
 
 namespace {
 
+bool has_peer_in_maintenance(const partition_status& partition, const cluster_roster& roster) {
+  return std::ranges::any_of(partition.peers, [&](const peer_status& peer) {
+    const auto* member = roster.find(peer.peer);
+    return peer.votes && member != nullptr && member->maintenance;
+  });
+}
+
 /// A transfer can take up to the election timeout, which may be long.
 constexpr std::chrono::seconds drain_call_timeout{30};
 
@@ -33,14 +40,13 @@ std::optional<raft_id> choose_successor(const partition_status& partition, const
   auto peers = partition.peers;
   std::erase_if(peers, [&](const peer_status& peer) {
     const auto* member = members.roster.find(peer.peer);
-    return member == nullptr || member->read_only || member->maintenance;
+    auto is_dead = std::ranges::count(members.dead, peer.peer) > 0; // a quiesced leader has not noticed
+    return member == nullptr || member->read_only || member->maintenance || is_dead;
   });
   if (peers.empty())
     return std::nullopt;
-  std::erase_if(peers, [&](const peer_status& peer) {
-    auto is_dead = std::ranges::count(members.dead, peer.peer) > 0; // a quiesced leader has not noticed
-    return is_dead || !is_ready_to_lead(peer) || tallies[peer.peer].failed > 0;
-  });
+  std::erase_if(peers,
+                [&](const peer_status& peer) { return !is_ready_to_lead(peer) || tallies[peer.peer].failed > 0; });
   auto best =
     std::ranges::min_element(peers, {}, [&](const peer_status& peer) { return tallies[peer.peer].succeeded; });
   return best != peers.end() ? best->peer : raft_id{};
@@ -78,9 +84,17 @@ failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std
       auto target = choose_successor(partition, *members, tallies);
       if (!target)
         return failure{status::insufficient_voters,
-                       fmt::format("partition {} has no other voter outside maintenance: add a replica, or end the "
-                                   "maintenance of one",
+                       fmt::format("partition {} has no other voter outside maintenance that is up: start one, add a "
+                                   "replica, or end the maintenance of one",
                                    partition.partition.value())};
+      // A leader that chooses for itself falls back to a peer in maintenance, which hands the leadership straight back.
+      if (*target == raft_id{} && has_peer_in_maintenance(partition, members->roster)) {
+        cause = fmt::format("partition {} has no other voter outside maintenance that is ready to lead",
+                            partition.partition.value());
+        for (const auto& peer : partition.peers)
+          tallies[peer.peer].failed = 0; // naming a peer again is the only way forward
+        continue;
+      }
       if (on_progress)
         on_progress(transferred);
       auto moved = call(node, transfer_leadership{partition.partition, *target}, drain_call_timeout);

@@ -188,6 +188,14 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
       contains(output_of(servers, {"member", "maintenance", "on", "n2"}), "Do not stop n2 yet: partitions 0 to 2"));
     CAF_CHECK(contains(output_of(servers, {"member", "drain", "n2"}), "Do not stop n2 yet"));
     CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "n2"}, rejected), "n3 is down"));
+
+    // Only n2 could take over, and it would hand the leaderships back.
+    output_of(servers, {"member", "maintenance", "off", "n3"});
+    CAF_CHECK(eventually([&] {
+      auto drained = run_ctl(servers, {0}, {"member", "drain", "n1", "--timeout", "1s"});
+      CAF_CHECK(drained.end != ending{});
+      return drained.says("no other voter outside maintenance");
+    }));
   });
 }
 
