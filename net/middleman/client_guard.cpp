@@ -4,6 +4,7 @@
 #include <map>
 
 #include "actors/common/node_name_cache.hpp"
+#include "actors/common/redaction.hpp"
 #include "kommander/call.hpp"
 #include "net/middleman/request_check.hpp"
 #include "net/security/ownership.hpp"
@@ -149,6 +150,9 @@ applied_page revoked_feed() {
 template <class T, class... Ts>
 constexpr bool is_any_of = (std::is_same_v<T, Ts> || ...);
 
+template <class Response>
+constexpr bool has_problem_details = is_any_of<Response, node_status, diagnosis>;
+
 /// Returns the number of request slots that `x` uses. Requests with a shorter queue weigh more, so a share of the slots
 /// is the same share of each queue. 0: the node responds immediately, or partition limits apply.
 template <class Request>
@@ -279,7 +283,8 @@ private:
     std::shared_ptr<admission_control::claim> reservation = {};
     caf::message what = {};
     /// Moves the node's response into `reply`, and returns its status.
-    failure (*read_outcome)(cafx::message_content& response, caf::message& reply) = nullptr;
+    failure (*read_outcome)(cafx::message_content& response, problem_details, caf::message& reply) = nullptr;
+    problem_details details = problem_details::redacted;
     std::function<void(const failure&)> audit_outcome = {}; ///< Null if no outcome is audited.
     caf::response_promise promise = {};
   };
@@ -314,6 +319,7 @@ private:
     auto admitted = admit(what, consumer_of(from, needed));
     if (!admitted)
       return reject<Response>(admitted.error());
+    admitted->details = problem_details_for(from);
     if constexpr (requires { bind_to(from, what); })
       bind_to(from, what);
     if constexpr (std::is_same_v<Request, read_applied>)
@@ -323,7 +329,7 @@ private:
     else if (is_any_of<Request, commit_proposal, rollback_proposal>)
       admitted->audit_outcome = audit_if_unauthorized(request_name, std::move(from));
     admitted->read_outcome = &extract_outcome<Response>;
-    if (admitted->audit_outcome || admitted->needs_permit || admitted->reservation)
+    if (has_problem_details<Response> || admitted->audit_outcome || admitted->needs_permit || admitted->reservation)
       return submit(caf::make_message(std::move(what)), *std::move(admitted));
     if (auto node = raft())
       delegate(caf::actor_cast<caf::actor>(node), std::move(what));
@@ -449,11 +455,14 @@ private:
   }
 
   template <class Response>
-  static failure extract_outcome(cafx::message_content& response, caf::message& reply) {
+  static failure extract_outcome(cafx::message_content& response, [[maybe_unused]] problem_details details,
+                                 caf::message& reply) {
     auto found = cafx::take<Response>(response);
     if (!found)
       return {status::errored, "the node has sent a response of another type"};
     auto verdict = failure_of(*found);
+    if constexpr (has_problem_details<Response>)
+      *found = visible_part(std::move(*found), details);
     reply = caf::make_message(std::move(*found));
     return verdict;
   }
@@ -476,7 +485,7 @@ private:
     auto on_response = [this, open = std::move(next), permit](cafx::message_content* response,
                                                               const caf::error& cause) mutable {
       caf::message reply;
-      auto verdict = response != nullptr ? open.read_outcome(*response, reply) : failure_of(cause);
+      auto verdict = response != nullptr ? open.read_outcome(*response, open.details, reply) : failure_of(cause);
       if (open.audit_outcome)
         open.audit_outcome(verdict);
       open.reservation.reset();

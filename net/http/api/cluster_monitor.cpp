@@ -136,7 +136,8 @@ std::chrono::milliseconds poll_interval_for(const cluster_snapshot& snapshot) {
 }
 
 /// The response to `GET /v1/cluster`. `snapshot` must already have been added to `event_log`.
-void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const timeline& event_log) {
+void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const timeline& event_log,
+                      problem_details details) {
   auto stats = partition_stats_of(snapshot);
   std::map<raft_id, member_workload> shares;
   for (const auto& each : stats) {
@@ -161,7 +162,7 @@ void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const 
   auto members = objects(snapshot.members.roster.members,
                          [&](json_object& to, const member_info& x) { describe_node(to, snapshot, x, shares[x.id]); });
   auto findings = objects(snapshot.diagnosed.findings, [&](json_object& to, const finding& x) {
-    describe(to, x);
+    describe(to, visible_part(x, details));
     to.add_if(true, "since_ms", event_log.since(x).value_or(snapshot.time)); // `/v1/diagnosis` lacks it
   });
   KOMMANDER_JSON(out, "Cluster", name, named("node", snapshot.members.self), named("time_ms", snapshot.time),
@@ -196,15 +197,16 @@ void describe_history(json_object& out, const sample_history& history, std::uint
   column("unavailable", &cluster_sample::unavailable);
 }
 
-void describe_timeline(json_object& out, const timeline& event_log, std::uint64_t after) {
+void describe_timeline(json_object& out, const timeline& event_log, std::uint64_t after, problem_details details) {
   std::vector<cluster_event> newest;
   for (auto x = event_log.events().rbegin(); x != event_log.events().rend() && x->number > after; ++x)
     newest.push_back(*x);
-  auto events = objects(newest, [](json_object& to, const cluster_event& x) {
+  auto events = objects(newest, [details](json_object& to, const cluster_event& x) {
+    auto text = details == problem_details::shown ? x.text : x.redacted.value_or(x.text);
     const auto* kind = std::array{"member", "leader", "operation", "finding"}[static_cast<std::size_t>(x.kind)];
     const auto* severity = std::array{"notice", "warning", "critical", "good"}[static_cast<std::size_t>(x.severity)];
     KOMMANDER_JSON(to, "ClusterEvent", x.number, named("time_ms", x.time), kind, severity,
-                   named("node", only_if(!x.node.empty(), x.node)), x.partition, x.text);
+                   named("node", only_if(!x.node.empty(), x.node)), x.partition, text);
   });
   KOMMANDER_JSON(out, "Timeline", events);
 }
@@ -218,9 +220,9 @@ void describe(json_object& out, const cluster_monitor::partition_event& x) {
 json cluster_monitor::schemas() {
   json result;
   add_schemas(
-    result, partition_event{}, [](json_object& out) { describe_cluster(out, {}, {}); },
+    result, partition_event{}, [](json_object& out) { describe_cluster(out, {}, {}, problem_details::shown); },
     [](json_object& out) { describe_audit(out, {}, {}); }, [](json_object& out) { describe_history(out, {}, 0); },
-    [](json_object& out) { describe_timeline(out, {}, 0); });
+    [](json_object& out) { describe_timeline(out, {}, 0, problem_details::shown); });
   return result;
 }
 
@@ -293,7 +295,7 @@ void cluster_monitor::stop() noexcept {
   changed_.notify_all();
 }
 
-std::shared_ptr<const std::string> cluster_monitor::latest() {
+std::shared_ptr<const std::string> cluster_monitor::latest(problem_details details) {
   std::unique_lock lock{mutex_};
   last_console_request_at_ = clock::now();
   changed_.notify_all();
@@ -301,9 +303,9 @@ std::shared_ptr<const std::string> cluster_monitor::latest() {
     return stopping_ || (last_error_.empty() && clock::now() - polled_at_ < 2 * console_poll_interval);
   };
   changed_.wait_for(lock, 2 * console_poll_interval, is_fresh);
-  if (!latest_json_ || !last_error_.empty())
+  if (!latest_json_.contains(details) || !last_error_.empty())
     throw problem{503, status::restore_in_progress, last_error_};
-  return latest_json_;
+  return latest_json_.at(details);
 }
 
 json cluster_monitor::history(std::uint64_t after) {
@@ -312,10 +314,10 @@ json cluster_monitor::history(std::uint64_t after) {
   return json_of([&](json_object& out) { describe_history(out, history_, after); });
 }
 
-json cluster_monitor::events(std::uint64_t after) {
+json cluster_monitor::events(std::uint64_t after, problem_details details) {
   std::lock_guard guard{mutex_};
   last_console_request_at_ = clock::now();
-  return json_of([&](json_object& out) { describe_timeline(out, timeline_, after); });
+  return json_of([&](json_object& out) { describe_timeline(out, timeline_, after, details); });
 }
 
 json cluster_monitor::events_of(partition_id id) {
@@ -376,10 +378,12 @@ void cluster_monitor::poll() {
     timeline_.add(snapshot);
     record_partition_events(snapshot);
   }
-  auto cluster = [&](json_object& out) { describe_cluster(out, snapshot, timeline_); };
-  auto text = std::make_shared<const std::string>(text_of(json_of(cluster, member_names{snapshot.members.roster})));
-  std::lock_guard guard{mutex_};
-  latest_json_ = std::move(text);
+  for (auto details : {problem_details::redacted, problem_details::shown}) {
+    auto cluster = [&](json_object& out) { describe_cluster(out, snapshot, timeline_, details); };
+    auto text = std::make_shared<const std::string>(text_of(json_of(cluster, member_names{snapshot.members.roster})));
+    std::lock_guard guard{mutex_};
+    latest_json_[details] = std::move(text);
+  }
 }
 
 } // namespace kommander::net

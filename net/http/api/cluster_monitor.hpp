@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "actors/common/redaction.hpp"
 #include "net/http/api/json.hpp"
 #include "net/http/api/node_access.hpp"
 #include "net/http/api/timeline.hpp"
@@ -33,13 +34,13 @@ public:
   void stop() noexcept;
 
   /// Returns the state as JSON, at most a few seconds old. Throws `problem` if there is none.
-  std::shared_ptr<const std::string> latest();
+  std::shared_ptr<const std::string> latest(problem_details details);
 
   /// Returns the samples newer than `after`, in columnar form.
   json history(std::uint64_t after);
 
   /// Returns the events numbered above `after`, newest first.
-  json events(std::uint64_t after);
+  json events(std::uint64_t after, problem_details details);
 
   /// Returns a partition's recent events, newest first.
   json events_of(partition_id id);
@@ -72,7 +73,7 @@ private:
   membership members_;                         ///< Last result of `poll_membership`. Used only by `run`.
   std::mutex mutex_;                           ///< Protects the fields below. Only `run` changes `timeline_`.
   std::condition_variable changed_;
-  std::shared_ptr<const std::string> latest_json_;
+  std::map<problem_details, std::shared_ptr<const std::string>> latest_json_;
   sample_history history_;
   timeline timeline_;
   std::map<partition_id, std::vector<partition_event>> partition_events_; ///< Newest first.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "actors/common/redaction.hpp"
 #include "actors/common/strings.hpp"
 #include "kommander/administration.hpp"
 #include "kommander/types.hpp"
@@ -51,6 +52,8 @@ api_response livez(const http_services& services, const api_request& request) {
     reason = services.probes.restart_reason(services.node);
     if (reason.empty())
       return {200, "ok\n", "text/plain"};
+    if (problem_details_for(request.sender) == problem_details::redacted)
+      reason = redacted_restart_reason;
   } catch (const problem& cause) {
     reason = cause.reason;
   }
@@ -99,7 +102,8 @@ api_response show_status(const http_services& services, const api_request& reque
     message.node = names.find(request.query.at("node"));
   if (request.query.contains("partition"))
     message.partitions.emplace_back(parse_id(request.query.at("partition")));
-  return json_response(json_of(services.node.ask(std::move(message)), names));
+  auto found = services.node.ask(std::move(message));
+  return json_response(json_of(visible_part(std::move(found), problem_details_for(request.sender)), names));
 }
 
 auto member_objects(const membership& members) {
@@ -177,7 +181,8 @@ api_response show_diagnosis(const http_services& services, const api_request& re
   std::istringstream without{request.query.contains("without") ? request.query.at("without") : ""};
   for (std::string name; message.without.size() <= members_max && std::getline(without, name, ',');)
     message.without.push_back(names.find(name));
-  return json_response(json_of(services.node.ask(std::move(message), 2 * node_call_timeout), names));
+  auto found = services.node.ask(std::move(message), 2 * node_call_timeout);
+  return json_response(json_of(visible_part(std::move(found), problem_details_for(request.sender)), names));
 }
 
 // -- the console ------------------------------------------------------------------------------------------------------
@@ -187,8 +192,8 @@ std::uint64_t number_in_query(const api_request& request, const std::string& nam
   return request.query.contains(name) ? parse_id(request.query.at(name)) : 0;
 }
 
-api_response show_cluster(const http_services& services, const api_request&) {
-  return {200, *services.monitor.latest()};
+api_response show_cluster(const http_services& services, const api_request& request) {
+  return {200, *services.monitor.latest(problem_details_for(request.sender))};
 }
 
 api_response show_history(const http_services& services, const api_request& request) {
@@ -196,7 +201,7 @@ api_response show_history(const http_services& services, const api_request& requ
 }
 
 api_response show_timeline(const http_services& services, const api_request& request) {
-  return json_response(services.monitor.events(number_in_query(request, "after")));
+  return json_response(services.monitor.events(number_in_query(request, "after"), problem_details_for(request.sender)));
 }
 
 api_response show_audit(const http_services& services, const api_request&) {

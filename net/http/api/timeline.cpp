@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "actors/common/member_text.hpp"
+#include "actors/common/redaction.hpp"
 
 namespace kommander::net {
 
@@ -238,9 +239,11 @@ void timeline::record_operations(const cluster_snapshot& snapshot) {
 void timeline::record_findings(const cluster_snapshot& snapshot) {
   auto changes = findings_.update(snapshot.diagnosed.findings, time_point{std::chrono::milliseconds{now_}});
   auto emit = [&](const finding& x, event_severity severity, const std::string& prefix) {
-    if (x.code != finding_code::member_down && x.code != finding_code::member_in_maintenance) // see member events
-      record(event_kind::finding, severity, prefix + x.text, x.node ? member_text(snapshot.map.roster, x.node) : "",
-             sole_partition(x.partitions));
+    if (x.code == finding_code::member_down || x.code == finding_code::member_in_maintenance) // see member events
+      return;
+    record(event_kind::finding, severity, prefix + x.text, x.node ? member_text(snapshot.map.roster, x.node) : "",
+           sole_partition(x.partitions));
+    events_.back().redacted = prefix + redact(x).text;
   };
   for (const auto& each : changes.ended)
     emit(each, event_severity::good, "Ended: ");

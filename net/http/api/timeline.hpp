@@ -86,6 +86,7 @@ struct cluster_event {
   std::string node;                      ///< Member name. Empty unless exactly one member is affected.
   std::optional<partition_id> partition; ///< Unset unless exactly one partition is affected.
   std::string text;
+  std::optional<std::string> redacted = {}; ///< For a finding: `text` without the details of the application.
 };
 
 class timeline {

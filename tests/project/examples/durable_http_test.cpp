@@ -253,6 +253,42 @@ CAF_TEST(the liveness probe fails while the report asks for a restart) {
   }
 }
 
+CAF_TEST(only an unlimited inspector reads the details of problems) {
+  bank_node alone;
+  auto line = [](const char* name, const char* permission, const char* grants) {
+    return test::credential_line(name, permission, test::token_of(name), grants);
+  };
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = alone.directory / "data";
+  settings.http_port = free_port();
+  settings.security.credentials_file = test::write_credentials(
+    alone.directory / "credentials", line("support", "read", "inspect") + line("monitor", "monitor", "")
+                                       + line("writer", "write", "") + line("eu", "write", "inspect actor=account/eu-*")
+                                       + line("keys", "write", "inspect prefix=a/"));
+  reported_problem outage{"SECRET", "SECRET", "SECRET", "account", "SECRET", finding_code::application_outage};
+  durable_options options{
+    .report = [=] { return application_report{.problems = {outage}, .restart_reason = "SECRET"}; }};
+  alone.node = spawn_durable<account>(alone.system, settings, options).value().node();
+  httplib::Client client{"127.0.0.1", settings.http_port};
+  const std::map<std::string, std::string> remainders{{"/livez", "needs a restart"},
+                                                      {"/v1/status", "needs a restart"},
+                                                      {"/v1/diagnosis", "partly_down"},
+                                                      {"/v1/cluster", "partly_down"},
+                                                      {"/v1/timeline", "application_outage"}};
+  for (const auto& route : remainders) {
+    CAF_MESSAGE(route.first);
+    auto shows = [&](const char* name, const std::string& word) {
+      return test::contains(get(client, route.first, {{"Authorization", "Bearer " + test::token_of(name)}}).text, word);
+    };
+    CAF_REQUIRE(test::eventually([&] { return shows("support", "SECRET"); }));
+    for (const auto* name : {"monitor", "writer", "eu", "keys"}) {
+      CAF_REQUIRE(!shows(name, "SECRET"));
+      CAF_CHECK(test::eventually([&] { return shows(name, route.second); }));
+    }
+  }
+}
+
 CAF_TEST_FIXTURE_SCOPE(with_approvals, approvals)
 
 CAF_TEST(the commands of the page on waiting work and kommanderctl does not wait) {

@@ -280,6 +280,24 @@ CAF_TEST(calling an actor does not allow inspecting it) {
   CAF_CHECK(is_denied(call(support.actor<vault>("ann"), add{}), "needs write"));
 }
 
+CAF_TEST(findings name actors only to those who may inspect them all) {
+  auto print = [](const auto& x) { return caf::deep_to_string(x); };
+  CAF_REQUIRE(call(bank->actor<vault>("secret"), bounce{}).ok());
+  CAF_REQUIRE(
+    test::eventually([&] { return test::contains(print(call(bank->node(), get_diagnosis{}).value()), "bounced"); }));
+  for (std::string name : {"read", "write", "eu", "support", "administer"}) {
+    auto port = port_for(name);
+    auto diagnosed = call(port, get_diagnosis{}).value();
+    auto problems = call(port, get_status{}).value().application.problems;
+    CAF_CHECK(std::ranges::count(diagnosed.findings, finding_code::dead_letters, &finding::code) == 1);
+    CAF_CHECK(std::ranges::count(problems, finding_code::dead_letters, &reported_problem::code) == 1);
+    auto sees_details = name == "support" || name == "administer";
+    for (const auto& text : {print(diagnosed), print(problems)})
+      for (const auto* detail : {"secret", "bounced"})
+        CAF_CHECK_EQUAL(test::contains(text, detail), sees_details);
+  }
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(a reader in another process can watch only offered reads) {
