@@ -26,7 +26,7 @@ entry_outcome rejection(const entry& committed, const session_table::lookup_resu
               0,
               committed.kind == entry_kind::command ? std::optional{committed.origin} : std::nullopt};
     case session_table::request_state::reused:
-      return {status::invalid_argument, {}, {}, reused_sequence_error(committed.origin.sequence, known.first.index)};
+      return {status::key_conflict, {}, {}, reused_sequence_error(committed.origin.sequence, known.first.index)};
     case session_table::request_state::table_full:
       return {
         status::proposal_queue_full,
@@ -63,9 +63,7 @@ result_table::is_needed needed_by(const session_table& sessions, const ticket_ta
 
 std::string reused_sequence_error(std::uint64_t sequence, log_index first) {
   return "this client has already used sequence " + std::to_string(sequence)
-         + " for a different proposal, which is "
-           "committed at index "
-         + to_string(first)
+         + " for a different proposal, which is committed at index " + to_string(first)
          + ". Give each new proposal a higher sequence, and retry with the same type, key and payloads";
 }
 

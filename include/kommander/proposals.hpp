@@ -96,7 +96,7 @@ public:
 /// Set `client` and `sequence` for deduplication. The proposal can then be retried on any leader: it is applied once,
 /// and every attempt returns the original position and result. Each new proposal needs a higher `sequence`. The last 64
 /// responses are cached; older retries fail with `session_expired`. A different proposal under a used number fails with
-/// `invalid_argument`. Start `sequence` at the current time in microseconds since 1970. A wrong clock or a small number
+/// `key_conflict`. Start `sequence` at the current time in microseconds since 1970. A wrong clock or a small number
 /// only causes `session_expired`, with a usable number in `first_sequence`. See include/reference/sessions.md.
 ///
 /// Sessions move with their keys, so each pair of `client` and `sequence` must be unique across the cluster. Use a

@@ -71,7 +71,7 @@ enum class status : std::uint8_t {
   handler_failed = 59,
   /// The durable actor, its type or the handler is suspended. The request had no effect; retry it after the resumption.
   suspended = 60,
-  /// The idempotency key was first used with a different message. This says nothing about that first request.
+  /// The idempotency key or sequence number was first used with a different message. This says nothing about that first request.
   key_conflict = 61,
   /// This release of the application would misread or orphan the cluster's data. The reason names the field.
   schema_conflict = 62,

@@ -256,12 +256,12 @@ CAF_TEST(a different proposal under a used sequence number fails) {
   auto leader = cluster.node(cluster.leader_of(p));
   auto first = cluster.ask<propose_result>(leader, original);
   auto concurrent = cluster.ask<propose_result>(leader, others[0]);
-  CAF_CHECK_EQUAL(cluster.await(concurrent).code, status::invalid_argument);
+  CAF_CHECK_EQUAL(cluster.await(concurrent).code, status::key_conflict);
   auto index = cluster.await(first).index;
   cluster.restart_all();
   for (const auto& other : others) {
     auto result = cluster.at_leader(other);
-    CAF_CHECK_EQUAL(result.code, status::invalid_argument);
+    CAF_CHECK_EQUAL(result.code, status::key_conflict);
     CAF_CHECK(result.reason.find("committed at index " + to_string(index)) != std::string::npos);
   }
   CAF_CHECK(cluster.at_leader(original).index == index);

@@ -409,7 +409,7 @@ std::optional<propose_result> proposal_admission::early_result(const propose& re
                      "the new cluster has no version of the state machine yet; retry the request");
   auto known = request.client ? state.sessions().look_up(origin, state.milliseconds()) : session_table::lookup_result{};
   if (known.what == session_table::request_state::reused)
-    return rejection(status::invalid_argument, reused_sequence_error(origin.sequence, known.first.index));
+    return rejection(status::key_conflict, reused_sequence_error(origin.sequence, known.first.index));
   if (known.what == session_table::request_state::done && is_applied(known.first.index))
     return duplicate_result(known.first.ticket, known.first.index,
                             request.auto_commit ? std::optional{origin} : std::nullopt);

@@ -662,7 +662,7 @@ CAF_TEST(a fingerprint survives a snapshot and is compared only with another one
   auto restored = replicated_state::decode(x.state.encode()).value();
   CAF_CHECK(restored.sessions() == x.state.sessions());
   x.state = restored;
-  CAF_CHECK(commit(2, 12).outcome.value().code == status::invalid_argument);
+  CAF_CHECK(commit(2, 12).outcome.value().code == status::key_conflict);
   CAF_CHECK(commit(2, 11).outcome.value().code == status::success);
   CAF_CHECK(commit(2, 0).outcome.value().code == status::success);
   CAF_CHECK(commit(1, 12).outcome.value().code == status::success);
