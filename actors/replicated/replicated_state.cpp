@@ -231,7 +231,7 @@ bytes replicated_state::encode_for_key_move(const moving_state& what) const {
     results = results_;
     results.trim(needed_by(sessions, tickets), result_table::moved_result_bytes_max);
     std::string both;
-    byte_writer{both}(sessions, results);
+    byte_writer{both}.formatted(sessions, results);
     if (both.size() <= moved_sessions_bytes_max || with_results == 1)
       break;
   }

@@ -231,7 +231,7 @@ CAF_TEST(full sessions with responses fit into the first part of a move) {
   echo_replica x;
   for (std::uint64_t client = 1; client <= session_table::moved_result_sessions_max; ++client) {
     for (std::uint64_t i = 1; i <= session_table::results_max; ++i)
-      x.commit(request(~client, time_based_sequence_min + i), {std::string(100, 'x')});
+      x.commit({client_id{~client}, time_based_sequence_min + i, UINT32_MAX}, {std::string(100, 'x')});
     x.apply();
   }
   CAF_CHECK(x.core.state().encode_for_key_move({}).size() <= std::size_t{3} << 20);
