@@ -109,6 +109,7 @@ CAF_TEST(an outage is critical and no number of warnings displaces it) {
 }
 
 CAF_TEST(the status and the metrics have the random id of the cluster) {
+  nodes.propose_with_retry(partition_id{1}, "Order", "one"); // the cluster has formed
   auto id = nodes.call(1, get_status{.node = raft_id{2}}).value().random_cluster_id;
   CAF_CHECK(!id.empty() && id == nodes.call(1, get_status{}).value().random_cluster_id);
   CAF_CHECK(has_metrics("kommander_cluster_info{id=\"" + id + "\"} 1\n"));

@@ -65,6 +65,25 @@ check_store() {
   prints '' new list leased/long
 }
 
+# propose_counted CLIENT SEQUENCE: the store rejects the payload when it applies the entry, and the session keeps that result.
+propose_counted() {
+  http /v1/propose -d "{\"partition\": 1, \"payload\": \"x\", \"client\": $1, \"sequence\": $2}" | tee -a /dev/stderr || true
+}
+index_of_counted() { propose_counted "$@" | jq -e '.index | select(. > 0)'; }
+
+check_counted_session() {
+  await prints "$(cat counted)" index_of_counted 7 1
+  test "$(index_of_counted 7 2)" -gt "$(cat counted)"
+  propose_counted 8 1 | says session_expired
+}
+
+# The previous kommanderctl cannot verify sessions of format 3.
+check_old_backup_fails() {
+  fails old backup create unverified
+  for ctl in old new; do fails $ctl backup check unverified; done
+  fails new backup restore unverified n1@127.0.0.1:7100 --data-dir unrestored
+}
+
 put_once() { $1 put load-$1-$2/key x --if-absent --idempotency-key $2; }
 acknowledged_keys() { for ctl in old new; do sed "s|.*|load-$ctl-&/key|" $ctl.acknowledged; done | sort; }
 has_each_key_once() { grep '^{' $1 | jq -r '.key // empty' | sort | diff - <(acknowledged_keys); }

@@ -189,6 +189,7 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
   // Upgraded nodes already exchange all status fields, and the old one still reads their status.
   store.run("await http '/v1/status?node=n2' | grep 'random_cluster_id\": *\"[0-9a-f]'");
   store.run("node=2; await http '/v1/status?node=n2'; await reports 'runs release 0.10'");
+  store.run("new backup create mixed; new backup check mixed; old backup check mixed");
   change_release(store, 0, false);
   await_format(store, previous_format);
   store.run("new partition reseed n2 1 --yes"); // and from old to new
@@ -204,17 +205,18 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
   auto resumed = store.background("watch new resumed.events --position $(head -n 1 old.events | jq -er .position)");
   store.run(
     "new list load --json >keys; for file in keys {old,new,resumed}.events; do await has_each_key_once $file; done");
-  store.run("check_store; new backup create second; new backup check second");
+  store.run("check_store; check_old_backup_fails; new backup create second; new backup check second");
 }
 
 CAF_TEST(a store keeps its keys and leases through a full stop and in a backup) {
   deployment store;
   store.launch_all(old_program("kommander-server"));
   store.run("fill_store; old check; old backup create backup; old put leased/short x --ttl 15s");
+  store.run("index_of_counted 7 1 >counted");
   store.stop_all();
   store.launch_all(server_path());
   await_format(store, kommander::format_max());
-  store.run("check_store; await prints '' new list leased/");
+  store.run("check_store; check_counted_session; await prints '' new list leased/");
   store.launch(store.add_node(), old_program("kommander-server"));
   if (has_new_format())
     store.run("await grep format n4/output; new status --json | prints 3 jq '.members | length'");
