@@ -65,6 +65,18 @@ public:
     replica_.step(fast_forward_input{});
   }
 
+  /// A joining node starts partition 0 before it knows its cluster, so it checks the state machine's data only now.
+  void check_joined_cluster() {
+    if (unverified_cluster_ == 0 || !replica_.is_running())
+      return;
+    const auto& map = machine_.state().map().map();
+    // A map from before this node's admission may predate a recovery, which changes the id.
+    if (std::ranges::count(map.roster.members, replica_.core().options().self, &member_info::id) == 0)
+      return;
+    if (auto stored = std::exchange(unverified_cluster_, 0); stored != map.cluster)
+      replica_.fail(foreign_data_error(stored, map.cluster));
+  }
+
 private:
   /// `delivered`: the last entry that the state machine received before the restart, according to the log.
   void on_durable_state(const durable_state& reply, log_index delivered) {
@@ -73,6 +85,8 @@ private:
       return;
     if (auto mismatch = check_cluster(reply))
       return replica_.fail(*std::move(mismatch));
+    if (reply.index && cluster_id_ == 0)
+      unverified_cluster_ = reply.cluster;
     machine_.update_size(reply);
     machine_.exports_under_writes = reply.exports_under_writes;
     if (!reply.directory.empty())
@@ -113,15 +127,15 @@ private:
       return fmt::format("durable_state::cluster is 0 for {}, but must tell whose data the state machine has; return "
                          "the stored id, or without one, store and return get_durable_index::cluster",
                          replica_.name());
-    if (!reply.index || std::ranges::count(former_clusters_, reply.cluster) > 0)
+    if (!reply.index || cluster_id_ == 0 || std::ranges::count(former_clusters_, reply.cluster) > 0)
       return std::nullopt;
-    if (cluster_id_ == 0)
-      return fmt::format("the state machine has data of cluster {} for {}, but this node's log belongs to no cluster "
-                         "yet; bring its former log back, or start the state machine with an empty directory",
-                         format_cluster_id(reply.cluster), replica_.name());
+    return foreign_data_error(reply.cluster, cluster_id_);
+  }
+
+  [[nodiscard]] std::string foreign_data_error(std::uint64_t stored, std::uint64_t own) const {
     return fmt::format("the state machine has data of cluster {} for {}, but this node belongs to cluster {}; start it "
                        "with the data of this cluster, or with an empty directory",
-                       format_cluster_id(reply.cluster), replica_.name(), format_cluster_id(cluster_id_));
+                       format_cluster_id(stored), replica_.name(), format_cluster_id(own));
   }
 
   local_replica& replica_;
@@ -131,6 +145,7 @@ private:
   disk_state& disk_;
   const std::vector<entry>& recovered_configs_; ///< Configuration entries in the log at startup.
   std::uint64_t cluster_id_;
+  std::uint64_t unverified_cluster_ = 0; ///< Of the state machine's data, until `check_joined_cluster` has compared it.
   const std::vector<std::uint64_t>& former_clusters_;
   bool
     restarts_for_reseed_; ///< The replica applies nothing to its old state, and fails again unless it gets a new one.

@@ -436,6 +436,7 @@ private:
     machine_.report_store_readable();
     machine_.resume_if_entry_skipped();
     moves_.check_rejected_import();
+    recovery_.check_joined_cluster();
     if (!replica_.is_running())
       return;
     moves_.resolve_pending();

@@ -341,6 +341,30 @@ CAF_TEST(a new cluster rejects the data of another one) {
   CAF_CHECK(!sold && contains(sold.error().message, "data of cluster"));
 }
 
+CAF_TEST(a node with a new log keeps its data in partition 0 only if they belong to the cluster that it joins) {
+  for (auto is_foreign : {false, true}) {
+    test::temporary_directory directory{true};
+    testing::cluster x{saving_stock(directory)};
+    x.start_all();
+    CAF_REQUIRE(x.call(1, propose{.partition = system_partition, .type = "apples", .payloads = "1"}));
+    auto path = directory / "3/partition-0";
+    x.wait_until([&] { return test::saved_map::read(path).has_value(); }, "node 3 has saved the entry");
+    x.crash(3);
+    x.replace_disk(3);
+    if (is_foreign) {
+      auto saved = test::saved_map::read(path).value();
+      ++saved.cluster;
+      saved.write(path);
+    }
+    CAF_REQUIRE(x.start(3));
+    auto error = [&] {
+      return x.await(x.ask<partition_status>(x.node(3), get_partition_status{system_partition})).failure;
+    };
+    x.wait_until([&] { return !error().empty() || x.call(3, get_membership{})->has_joined(); }, "the join ends");
+    CAF_CHECK(is_foreign ? contains(error(), "has data of cluster") : error().empty());
+  }
+}
+
 // -- replicas that differ -------------------------------------------------------------------------------------------
 
 CAF_TEST(replicas with different states are found) {

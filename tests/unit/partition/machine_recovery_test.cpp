@@ -60,7 +60,9 @@ CAF_TEST(a state machine that names no cluster stops the partition even while it
   }
 }
 
-CAF_TEST(a node that has no cluster yet rejects the data of any cluster) {
-  fixture x{{log_index{5}, 8}, [](partition_parts&) {}};
-  CAF_CHECK(x.replica.failure().find("belongs to no cluster") != std::string::npos && !x.machine.is_delivering());
+CAF_TEST(a node that does not know its cluster yet starts with the data that it has) {
+  for (std::uint64_t cluster : {0, 8}) {
+    fixture x{{log_index{5}, cluster}, [](partition_parts&) {}};
+    CAF_CHECK(x.replica.is_running() && x.machine.is_delivering());
+  }
 }
