@@ -79,7 +79,7 @@ store_rules make_rules(std::shared_ptr<const application> app) {
                     .version = rules_version,
                     .apply = apply_entry,
                     .group_of = group_of,
-                    .groups_version = 1,
+                    .groups_version = UINT32_MAX, // unchanged since release 0.10
                     .deadlines_are_dates = true};
   rules.query = [app = std::move(app)](const machine_query& request, const partition_rows& rows) {
     if (request.payload.view() == time_query)

@@ -22,8 +22,9 @@ constexpr std::uint64_t unsynced_entries_max = 50'000;
 /// Number of keys that one `sweep` reads.
 constexpr std::size_t sweep_keys_max = 1024;
 
-/// The `store_rules::groups_version` of a partition without a record for it, as release 0.10 has left them.
-constexpr std::uint32_t implied_groups_version = 1;
+/// The `store_rules::groups_version` of a partition without a record for it, as release 0.10 has left them, and as rules
+/// without groups do. Durable actors use it too, so that an upgrade needs no scan.
+constexpr std::uint32_t implied_groups_version = UINT32_MAX;
 
 /// As `partition_head::size_weight`, makes the next write replace all size records.
 constexpr std::uint64_t outdated_sizes_weight = UINT64_MAX;
@@ -64,8 +65,6 @@ void subtract_range(size_changes& changes, hash_range keys, const size_histogram
 bool needs_recount(const size_histogram& stored, std::uint32_t groups_version, const store_rules& rules) {
   if (!rules.group_of)
     return !stored.counts().empty();
-  if (stored.counts().empty() && stored.total() > 0) // the earlier rules may have had no groups
-    return true;
   return rules.groups_version == 0 || rules.groups_version != groups_version;
 }
 
@@ -130,7 +129,7 @@ void partition_store::load() {
   auto record = db_.get(prefix_ + head_record);
   auto head = record ? decode_or_fail<partition_head>(*record, "partition head") : partition_head{};
   auto sizes = read_sizes(head.size_records);
-  auto groups = db_.get(prefix_ + groups_record);
+  auto groups = record ? db_.get(prefix_ + groups_record) : std::nullopt;
   loaded_groups_version_ = groups ? decode_or_fail<std::uint32_t>(*groups, "groups version") : implied_groups_version;
   if (needs_recount(sizes, loaded_groups_version_, shared_->rules)) {
     sizes = recount(sizes, slot_at(head.uses_second_slot), shared_->rules);

@@ -77,7 +77,7 @@ inline store_rules script_rules() {
   store_rules rules{"scripts"};
   rules.apply = run_script;
   rules.group_of = group_by_slash;
-  rules.groups_version = 1;
+  rules.groups_version = UINT32_MAX; // like durable actors
   rules.query = [](const machine_query& asked, const partition_rows& rows) {
     std::string said;
     auto tell = [&](const row& found) {
