@@ -134,7 +134,7 @@ struct store_rules {
   /// Maps a row to its group for `row_store::counts`, deterministically. Rows with an empty group are not counted.
   std::function<std::string(std::string_view name, bool listed)> group_of = {};
   /// With 0, a store with `group_of` reads all rows at each start to count them. Any other number identifies one
-  /// definition of `group_of`, and the store recounts only when that number changes. The counts of Kommander 0.10 have 1.
+  /// definition of `group_of`, and the store recounts only when that number changes. `UINT32_MAX` is reserved.
   std::uint32_t groups_version = 0;
   /// If true, each `row::deadline` is a time since 1970 on the log clock (`entry::time`). That clock includes downtime
   /// but may jump ahead. Leave it false for leases, which must never expire early.
