@@ -208,11 +208,8 @@ caf::result<control_result> local_eraser::poll_replicas(const erasure_request& r
     return erasure_reply(status::pending, "partition " + to_string(id) + " is starting, leaving or has stopped");
   if (known_.size() > erasures_max * members_max)
     known_.erase(known_.begin()); // almost certainly a finished one. Any other fails or starts over
-  auto is_new = known_.emplace(request.id, 0).second;
-  if (is_new || request.pass > latest_pass_) { // a later pass covers this one only if it does at least as much
+  if (known_.emplace(request.id, 0).second)
     latest_id_ = random_nonzero();
-    latest_pass_ = request.pass;
-  }
   auto promise = node_.promise<control_result>();
   auto sum = std::make_shared<std::pair<control_result, std::size_t>>(erasure_reply(status::success),
                                                                       replicas_.running().size());
@@ -226,7 +223,7 @@ caf::result<control_result> local_eraser::poll_replicas(const erasure_request& r
         promise.deliver(sum->first);
     };
     node_.actor
-      ->request(replica.actor, caf::infinite, erasure_request{.id = latest_id_, .map = {}, .pass = latest_pass_})
+      ->request(replica.actor, caf::infinite, erasure_request{.id = latest_id_, .map = {}, .pass = request.pass})
       .then(on_reply, [on_reply](const caf::error&) mutable {
         on_reply({status::pending, "it has stopped"});
       });

@@ -52,7 +52,6 @@ private:
   std::map<std::uint64_t, std::uint64_t>
     known_; ///< For each erasure, the first rewrite that counts; 0 in the first phase.
   std::uint64_t latest_id_ = 0;
-  erasure_pass latest_pass_ = erasure_pass::unknown;
   std::uint64_t rewrites_ = 0;       ///< Number of started rewrites.
   std::shared_ptr<rewrite> rewrite_; ///< The latest one.
 };

@@ -47,9 +47,10 @@ std::optional<std::string> visit_some_keys(const slot& rows, const std::string& 
 } // namespace
 
 erasure_readiness row_eraser::poll(const prepare_erasure& request, const slot& rows, const store_rules& rules) {
-  if (id_ != request.id) {
+  if (id_ != request.id || pass_ != request.pass) {
     *this = {};
     id_ = request.id;
+    pass_ = request.pass;
     if (rules.redact && request.pass != erasure_pass::settle)
       next_row_ = concat_key(table::rows);
     if (rules.delays_erasure)

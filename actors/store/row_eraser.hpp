@@ -32,6 +32,7 @@ private:
   void forget_expired(const slot& rows, const store_rules& rules);
 
   std::uint64_t id_ = 0;
+  erasure_pass pass_ = erasure_pass::unknown;
   std::optional<std::string> next_row_;      ///< Where the search for results continues. Unset once it is complete.
   std::deque<stored_result> results_;        ///< Those to drop, in the order in which they were found.
   std::set<std::string> kept_results_;       ///< Descriptions of the others.

@@ -24,13 +24,14 @@ public:
     if (!replica_.is_running() || machine_.halted())
       return {status::errored, replica_.is_running() ? machine_.halt_error().reason : replica_.check_running()->reason};
     auto has_imported = stage_ > stage::capture && machine_.handles.full && !compactor_.plan.erasure_index();
-    if (!is_waiting_ && (id != id_ || has_imported)) {
+    auto is_covered = id == id_ && pass <= pass_; // concurrent erasures share an id
+    if (!is_waiting_ && (!is_covered || has_imported)) {
       id_ = id;
       pass_ = pass;
       stage_ = stage::barrier;
     }
-    if (id == id_ && (stage_ == stage::settled || stage_ == stage::done))
-      return {status::success, join_with(survivors(), "\n")};
+    if (is_covered && (stage_ == stage::settled || stage_ == stage::done))
+      return {status::success, join_with(survivors(pass), "\n")};
     if (!is_waiting_)
       advance();
     return {status::pending, stuck_rows_.empty() ? blocker_ : blocker_ + "; it also has " + stuck_rows_};
@@ -40,8 +41,10 @@ private:
   /// `erasure_pass::settle` ends at `settled`, which the other passes skip.
   enum class stage : std::uint8_t { barrier, catch_up, decisions, rows, settled, capture, log, results, done };
 
-  [[nodiscard]] std::set<std::string> survivors() const {
-    auto all = kept_results_;
+  [[nodiscard]] std::set<std::string> survivors(erasure_pass pass) const {
+    std::set<std::string> all;
+    if (pass == erasure_pass::keep_results) // an erasure that is still settling may drop them later
+      all = kept_results_;
     if (!stuck_rows_.empty())
       all.insert(stuck_rows_);
     return all;

@@ -9,6 +9,7 @@
 #include "kommander/testing/durable.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/support/file_search.hpp"
+#include "tests/support/sequences.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/store/script_rules.hpp"
 
@@ -289,15 +290,23 @@ CAF_TEST(the results of sessions and decisions fail an erasure unless it may dro
   commit_proposal decision{.partition = p1, .ticket = x.at_leader(manual).ticket};
   x.call(1, decision).value();
   read.client = client_id{7};
-  read.sequence = 1;
+  read.sequence = test::sequence_of(1);
   auto first = x.at_leader(read);
   x.write({put("small", "new")});
   check_blocker(erase_on(x, 1), "partition 1 has results of sessions or manual proposals. The rest is erased");
+  // A hold keeps another erasure in its last pass, whose survivors must not count for this one.
+  x.write({put("small", "new")});
+  x.call(2, retain{p1, {}, x.node(1)}).value();
+  auto concurrent = x.ask<operation_result>(x.node(3), erase_deleted{});
+  x.scheduler.run_for(5s);
   auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{.drop_results = true});
-  x.scheduler.run_for(50s);
+  x.scheduler.run_for(5s);
+  CAF_CHECK(!concurrent->done());
+  x.call(2, release{p1, x.node(1)}).value();
+  x.scheduler.run_for(45s);
   CAF_CHECK(x.at_leader(read).response == first.response);
   auto later = read;
-  later.sequence = 2;
+  later.sequence = test::sequence_of(2);
   auto second = x.at_leader(later);
   CAF_CHECK_EQUAL(x.await(erasure, 2min).reason, "");
   CAF_CHECK_EQUAL(files_with(x.disk / "", marker), "");
