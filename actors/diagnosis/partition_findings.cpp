@@ -72,23 +72,6 @@ bool has_hung_disk(const partition_status& replica) {
   return replica.load.disk_stalled && replica.load.machine_stalled;
 }
 
-/// Returns true if the leader cannot read its state. Its log shows no stall then, because requests hang before they are proposed.
-bool check_stalled_reads(const partition_view& partition, finding_list& out) {
-  const auto* leader = partition.leader_status;
-  if (leader == nullptr)
-    return false;
-  auto has_hung_query = partition.id && leader->load.machine_stalled && leader->applied >= leader->commit;
-  if (!has_hung_disk(*leader) && !has_hung_query)
-    return false;
-  out.add(
-    finding_code::writes_stalled, {}, partition.id,
-    has_hung_disk(*leader)
-      ? "cannot serve requests: the leader's disk does not respond, and no other replica has taken over."
-      : "cannot serve requests: the leader's state machine does not respond, and no other replica has taken over.",
-    "Correct what the other findings name. One healthy replica is enough, and takes over within seconds.");
-  return true;
-}
-
 /// Returns true if writes stall although the partition has a leader.
 bool check_stalled_writes(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto stores = [&](raft_id voter) { return view.unavailable_reason(partition, voter).empty(); };
@@ -100,8 +83,12 @@ bool check_stalled_writes(const cluster_view& view, const partition_view& partit
     cause = "the state machine of the leader has stopped";
   else if (leader_status == nullptr || !has_stalled(*leader_status))
     return false;
+  else if (has_hung_disk(*leader_status))
+    cause = "the leader's disk does not respond, and no other replica has taken over";
   else if (leader_status->applied < leader_status->commit)
     cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
+  else if (partition.id && leader_status->load.machine_stalled)
+    cause = "the leader's state machine does not respond, and no other replica has taken over";
   else if (cause = view.describe_unavailable_voters(partition); cause.empty())
     cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader);
   out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
@@ -300,7 +287,7 @@ partition_health diagnose_partition(const cluster_view& view, const partition_vi
   check_zone_majority(view, partition, out);
   check_slow_leader(view, partition, out);
   auto is_lagging = partition.leader_status != nullptr && check_followers(view, partition, out);
-  if (check_stalled_writes(view, partition, out) || check_stalled_reads(partition, out))
+  if (check_stalled_writes(view, partition, out))
     return partition_health::stalled;
   if (has_failure || is_lagging)
     return has_failure ? partition_health::failed : partition_health::lagging;

@@ -216,6 +216,11 @@ private:
     compactor_.compact();
   }
 
+  void watch_reads() {
+    auto has_hung_query = replica_.id && machine_.hangs() && core_.applied_index() == core_.commit_index();
+    monitor_.update_reads(core_.is_leader() && (machine_.has_hung_disk() || has_hung_query), replica_.now());
+  }
+
   void on_batch_tick() {
     replica_.batcher.on_yield_done();
     deliveries_.on_timer(core_.commit_index());
@@ -237,6 +242,7 @@ private:
     storage_.watch();
     machine_.watch_disk(parts_.disk->hangs);
     machine_.watch([this] { return replies_.new_id(); });
+    watch_reads();
     proposals_.transfer_if_disk_full();
     compactor_.choose_tail();
     snapshots_.watch_peers();
@@ -398,6 +404,7 @@ private:
   }
 
   partition_status describe() {
+    watch_reads();
     monitor_.update(core_, std::min(core_.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
     auto result = reporter_.describe(monitor_);
     auto rates = replies_.rates();

@@ -83,7 +83,7 @@ const std::vector<tail_requirement>& replica_monitor::needs(const raft_core& cor
 }
 
 std::chrono::milliseconds replica_monitor::stalled_for(time_point now) const noexcept {
-  return std::max(apply_stall_.stalled_for(now), commit_stall_.stalled_for(now));
+  return std::max({apply_stall_.stalled_for(now), commit_stall_.stalled_for(now), read_stall_.stalled_for(now)});
 }
 
 std::chrono::milliseconds replica_monitor::stalled_for(raft_id peer, time_point now) const {

@@ -19,6 +19,11 @@ public:
   /// Call on every tick and before using the accessors.
   void update(const raft_core& core, log_index applied, const snapshot_export& exports, time_point now);
 
+  /// A leader that cannot read its state has no stalled entries, because requests hang before they are proposed. Call on every tick.
+  void update_reads(bool is_stalled, time_point now) noexcept {
+    read_stall_.update(is_stalled, 0, now);
+  }
+
   /// The leader's peers need no entry up to `index`.
   void set_compactable_index(log_index index) noexcept {
     compactable_index_ = index;
@@ -44,7 +49,7 @@ public:
     return compactable_index_;
   }
 
-  /// How long the applied index or, on a leader, the commit index has been stalled.
+  /// How long the applied index or, on a leader, the commit index or reading has been stalled.
   [[nodiscard]] std::chrono::milliseconds stalled_for(time_point now) const noexcept;
 
   [[nodiscard]] std::chrono::milliseconds stalled_for(raft_id peer, time_point now) const;
@@ -68,7 +73,7 @@ private:
 
   [[nodiscard]] time_span silent_for(raft_id peer, const progress& state, time_point now) const;
 
-  stall_timer apply_stall_, commit_stall_;
+  stall_timer apply_stall_, commit_stall_, read_stall_;
   raft_term term_; ///< Term of `peers_`.
   std::map<raft_id, peer_record> peers_;
   log_index compactable_index_;

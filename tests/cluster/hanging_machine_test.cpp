@@ -185,8 +185,17 @@ CAF_TEST(an idle leader whose query hangs transfers leadership until it responds
   cluster.crowd(1, 1, read);
   cluster.scheduler.run_for(4s);
   CAF_CHECK_EQUAL(cluster.leader_of(p), 1U);
-  cluster.scheduler.run_for(20s);
+  auto reports_outage = [&] {
+    return std::ranges::count(cluster.respond(2, get_diagnosis{}).findings, finding_code::writes_stalled,
+                              &finding::code)
+           > 0;
+  };
+  for (auto i = 0; i < 40; ++i, cluster.scheduler.run_for(500ms))
+    CAF_REQUIRE(!reports_outage());
   CAF_CHECK(cluster.leader_of(p) != 1 && cluster.status_of(1).load.machine_stalled);
+  for (auto i = 0; i < 2; ++i, cluster.scheduler.run_for(40s))
+    cluster.crowd(cluster.leader_of(p), 1, read);
+  CAF_CHECK(reports_outage());
   for (auto& each : std::exchange(held, {}))
     each.deliver(machine_response{});
   cluster.scheduler.run_for(5s);

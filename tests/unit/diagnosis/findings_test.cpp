@@ -129,8 +129,9 @@ CAF_TEST(a leader that cannot read is an outage although no entry waits) {
   x.replica(1).load.disk_stalled = true;
   CAF_CHECK(x.judged().takes_writes()); // it is only slow
   x.replica(1).load.machine_stalled = true;
-  CAF_CHECK(!x.judged().takes_writes()
-            && x.says(writes_stalled, "Partition 1 cannot serve requests: the leader's disk"));
+  CAF_CHECK(x.judged().takes_writes()); // another replica may take over
+  x.replica(1).stalled_for = 30s;
+  CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "Partition 1 takes no writes: the leader's disk"));
   x.replica(1).load.disk_stalled = false;
   CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "the leader's state machine"));
 }
