@@ -361,7 +361,7 @@ bool hosted_replicas::on_down(const caf::down_msg& down) {
   shared_.stops->remove(id);
   if (leadership_.failure(id).empty()) {
     auto reason = cafx::describe(node_.system(), down.reason);
-    if (hosting_.should_host(id) && reason.find("broken invariant") == std::string::npos)
+    if (hosting_.should_host(id)) // a broken invariant fails a replica without ending its actor
       shared_.stops->add(id, curable_stops::cause::process);
     on_failure_({id, "its actor has ended: " + reason});
   }

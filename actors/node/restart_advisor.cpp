@@ -9,6 +9,18 @@ namespace {
 
 constexpr std::chrono::seconds restart_check_interval{5};
 
+/// Nodes that can each stop may not be able to stop together. This is ample time for a liveness probe to restart one.
+constexpr std::chrono::minutes restart_stagger{2};
+
+/// Counts the nodes with stopped replicas that restart before the diagnosing one.
+std::ptrdiff_t count_earlier_restarts(const diagnosis& cluster) {
+  std::set<raft_id> nodes;
+  for (const auto& each : cluster.findings)
+    if (each.code == finding_code::replica_stopped && each.node < cluster.node)
+      nodes.insert(each.node);
+  return std::ssize(nodes);
+}
+
 } // namespace
 
 void restart_advisor::tick() {
@@ -19,6 +31,7 @@ void restart_advisor::tick() {
   auto stops = hosted_stops();
   auto is_new = !std::exchange(had_stops_, !stops.empty());
   if (stops.empty()) {
+    advisable_since_.reset();
     node_.restart_reason.clear();
     if ((phase_ == phase::recorded || phase_ == phase::probation) && now - last_stop_at_ >= probation_time) {
       logs_.store(restart_key, "0");
@@ -78,6 +91,13 @@ void restart_advisor::decide(const diagnosis& cluster) {
       ends_outage = true;
   }
   if (stopped.empty() || has_other_fault(stops) || !(cluster.without.safe || ends_outage)) {
+    node_.restart_reason.clear();
+    advisable_since_.reset();
+    return;
+  }
+  if (!advisable_since_)
+    advisable_since_ = node_.now();
+  if (!ends_outage && node_.now() < *advisable_since_ + count_earlier_restarts(cluster) * restart_stagger) {
     node_.restart_reason.clear();
   } else if (phase_ == phase::idle) {
     logs_.store(restart_key, "1");

@@ -45,6 +45,7 @@ private:
   phase phase_;
   bool had_stops_ = false; ///< At the previous check.
   time_point next_check_{};
+  std::optional<time_point> advisable_since_;
   time_point last_stop_at_ = node_.now();
 };
 

@@ -356,3 +356,22 @@ CAF_TEST(a node that has thrown asks for a restart only while a majority has app
     CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
   }
 }
+
+CAF_TEST(nodes that can each stop ask for their restarts one after another) {
+  std::size_t first = 1;
+  std::size_t second = 2;
+  auto make = [&](caf::actor_system& system, std::size_t number) {
+    return throwing_on(number == 1 ? first : second)(system, number);
+  };
+  test_cluster cluster{make, {.nodes = 5}};
+  cluster.start_all();
+  propose poison;
+  poison.partition = p;
+  poison.payloads.push_back(bytes{"poison"});
+  cluster.at_leader(poison);
+  CAF_CHECK_EQUAL(asking_for_restart(cluster), "1");
+  first = 0;
+  cluster.crash(1);
+  CAF_REQUIRE(cluster.start(1).ok());
+  CAF_CHECK_EQUAL(asking_for_restart(cluster), "2");
+}
