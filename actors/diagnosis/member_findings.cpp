@@ -94,8 +94,9 @@ std::string store_remedy(const cluster_view& view, raft_id node) {
     return "It has the only copy of a partition. Copy its data directory, and restart it. If the error returns, "
            "restore a backup";
   return "No node has an intact store to rebuild it from. Delete nothing, stop the clients, and copy all data "
-         "directories. Then restart a node whose store has failed, and the next one whenever this advice returns: a "
-         "rebuild collects the intact partitions of each. If it makes no progress, restore a backup";
+         "directories. If no store is incomplete yet, restart one node. Otherwise stop all nodes, start the failed "
+         "ones, transfer each damaged partition to a node that has not named it, and start the incomplete one. If all "
+         "copies of a partition are damaged, restore a backup";
 }
 
 void check_store(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {

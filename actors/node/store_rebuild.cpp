@@ -27,10 +27,15 @@ struct store_rebuild::survey {
   std::uint64_t epoch = 0;
   node_status own = {};
   std::map<partition_id, std::uint64_t> found = {}; ///< Size of a healthy replica.
-  std::set<partition_id> smaller = {}; ///< Partitions with a replica that seems healthy, but has less data.
-  std::set<partition_id> awaited = {}; ///< Partitions of this node that another rebuild still lacks.
-  int failed_predecessors = 0;         ///< Members with a lower id whose store has failed too.
+  std::set<partition_id> smaller = {};      ///< Partitions with a replica that seems healthy, but has less data.
+  std::set<partition_id> awaited = {};      ///< Partitions of this node that another rebuild still lacks.
+  std::multiset<partition_id> sources = {}; ///< Has a partition once for each healthy replica.
+  int failed_predecessors = 0;              ///< Members with a lower id whose store has failed too.
   std::size_t outstanding = 0;
+
+  [[nodiscard]] bool has_single_source() const {
+    return std::ranges::any_of(found, [this](const auto& each) { return sources.count(each.first) < 2; });
+  }
 
   void take(const node_status& other) {
     if (!other.store_failure.empty() && other.self.id < own.self.id)
@@ -45,6 +50,7 @@ struct store_rebuild::survey {
         awaited.insert(theirs.partition);
       if (!is_healthy_copy(theirs))
         continue;
+      sources.insert(theirs.partition);
       // A store that still applies entries is often ahead of the others.
       if (was_stopped ? theirs.applied >= mine->applied : theirs.applied + 1 >= mine->first)
         found[theirs.partition] = theirs.state_bytes;
@@ -147,6 +153,8 @@ void store_rebuild::decide(survey& poll) {
   else if (!poll.awaited.empty())
     store.record_blocker(fmt::format("another node is rebuilding {}, and may need this copy",
                                      partitions_text({poll.awaited.begin(), poll.awaited.end()})));
+  else if (!poll.was_stopped && !poll.own.disconnected.empty() && poll.has_single_source())
+    store.record_blocker("a member is down, and may need this copy. The store keeps serving until it returns");
   else if (node_.now() < *possible_since + poll.failed_predecessors * rebuild_stagger)
     store.record_blocker("another failed store goes first");
   else if (!poll.was_stopped)

@@ -60,6 +60,15 @@ time_span scrub_delay_after(std::uint64_t size) {
   return std::chrono::milliseconds{10 + size * 1000 / scrub_bytes_per_second};
 }
 
+/// Names the partition that a read has found damaged, so that an operator can take it from another node.
+rocksdb::Status with_partition(const rocksdb::Status& outcome, std::string_view key) {
+  if (!outcome.IsCorruption() || !key.starts_with('p') || key.size() <= sizeof(std::uint64_t))
+    return outcome;
+  auto id = read_big_endian<std::uint64_t>(key.substr(1));
+  return rocksdb::Status::Corruption("in partition " + std::to_string(id),
+                                     outcome.getState() != nullptr ? outcome.getState() : "");
+}
+
 /// Registers file operations that bypass `store_env`.
 [[nodiscard]] detail::storage_calls::scope direct_call(detail::store_health& health, std::string_view action,
                                                        std::string_view target) {
@@ -470,7 +479,7 @@ std::optional<std::string> database::get(const std::string& key) const {
   auto outcome = db_->Get({}, key, &found);
   if (outcome.IsNotFound())
     return std::nullopt;
-  require_ok(outcome);
+  require_ok(with_partition(outcome, key));
   return found;
 }
 
@@ -485,7 +494,7 @@ std::optional<std::string> database::iterate(const std::string& first, const std
   while (it->Valid() && visit(it->key().ToStringView(), it->value().ToStringView()))
     it->Next();
   if (!it->status().IsIncomplete()) {
-    require_ok(it->status());
+    require_ok(with_partition(it->status(), first));
     return std::nullopt;
   }
   std::string last_deleted;
@@ -514,7 +523,7 @@ std::optional<std::string> database::scan(const std::string& first, const std::s
       unvisited.assign(it->key().ToStringView()).push_back('\0');
     }
     if (!it->status().IsIncomplete()) {
-      require_ok(it->status());
+      require_ok(with_partition(it->status(), first));
       break;
     }
     std::string stop;
@@ -545,7 +554,7 @@ std::uint64_t database::digest_of(const std::string& prefix, const std::vector<s
     db_->MultiGet(options, db_->DefaultColumnFamily(), count, slices.data(), records.data(), outcomes.data(), true);
     for (std::size_t i = 0; i < count; ++i)
       if (!outcomes[i].IsNotFound()) {
-        require_ok(outcomes[i]);
+        require_ok(with_partition(outcomes[i], prefix));
         sum += record_digest(keys[first + i], records[i].ToStringView());
       }
   }

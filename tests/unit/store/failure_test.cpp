@@ -169,6 +169,28 @@ private:
   test::temporary_directory disk_{true};
 };
 
+/// Steps 3 and 4 of "All stores have failed". Node n has damage in partition n, and is in `named` once it has said so.
+void resume_rebuild(damaged_cluster& x, std::set<std::size_t>& named) {
+  std::vector<std::size_t> failed;
+  for (auto each : x.up()) {
+    if (contains(x.state(each).store_failure, "Corruption: in partition " + std::to_string(each)))
+      named.insert(each);
+    if (!x.state(each).store_rebuilding)
+      failed.push_back(each);
+  }
+  CAF_REQUIRE(failed.size() == 2 && !named.empty());
+  for (auto each : x.up())
+    x.crash(each);
+  for (auto each : failed)
+    CAF_REQUIRE(x.start(each).ok());
+  x.health[*named.begin()]->record_corruption("the scrub has found damage");
+  x.await_blocker(*named.begin(), "a member is down");
+  for (auto each : named)
+    x.move_leader(partition_id{each}, each == failed[0] ? failed[1] : failed[0]);
+  x.start_all();
+  x.scheduler.run_for(1min);
+}
+
 /// Fails all renames from a given one on.
 struct interrupted_env final : rocksdb::EnvWrapper {
   interrupted_env() : EnvWrapper{rocksdb::Env::Default()} {}
@@ -664,7 +686,7 @@ CAF_TEST(damage in a different partition on each node deletes no copy and promis
   }
 }
 
-CAF_TEST(restarting the failed nodes in turn repairs damage in a different partition on each) {
+CAF_TEST(the steps of the handbook repair damage in a different partition on each) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     damaged_cluster x{3, seed};
     auto marker = [](std::size_t number) { return "only-in-" + std::to_string(number); };
@@ -681,17 +703,17 @@ CAF_TEST(restarting the failed nodes in turn repairs damage in a different parti
       if (each == 1 || seed > 2) // otherwise the first rebuild finds the remaining damage
         x.health[each]->stop("Corruption: a flipped bit");
     auto is_stranded = [&] {
-      auto advises_restart = [](const finding& each) { return contains(each.remedy, "restart a node whose store"); };
+      auto advises_restart = [](const finding& each) { return contains(each.remedy, "No node has an intact store"); };
       return std::ranges::any_of(x.respond(1, get_diagnosis{}).findings, advises_restart);
     };
     x.scheduler.run_for(1min);
-    for (auto turn = seed; turn < seed + 12 && is_stranded(); ++turn) {
-      auto next = turn % 3 + 1;
-      if (x.state(next).store_failure.empty())
-        continue;
-      x.restart(next);
+    if (seed > 2) {
+      x.restart(seed - 2);
       x.scheduler.run_for(1min);
     }
+    std::set<std::size_t> named;
+    for (auto round = 0; round < 2 && is_stranded(); ++round)
+      resume_rebuild(x, named);
     CAF_REQUIRE(!is_stranded());
     for (auto each : x.up()) {
       auto has_value = [&] {
