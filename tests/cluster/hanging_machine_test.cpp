@@ -167,12 +167,16 @@ CAF_TEST(the timeout of a request names the hanging state machine) {
 
 CAF_TEST(an idle leader whose query hangs transfers leadership until it responds) {
   using promise = caf::typed_response_promise<machine_response>;
-  std::vector<promise> held;
-  auto make = [&held](caf::actor_system& system, std::size_t) {
-    return system.spawn([&held](state_machine::pointer self) -> state_machine::behavior_type {
-      return {[](const apply_entries&) { return applied{}; },
-              [&held, self](const machine_query&) -> caf::result<machine_response> {
-                return held.emplace_back(self->make_response_promise<promise>());
+  auto make = [](caf::actor_system& system, std::size_t) {
+    return system.spawn([](state_machine::pointer self) -> state_machine::behavior_type {
+      auto held = std::make_shared<std::vector<promise>>(); // until the next entry
+      return {[held](const apply_entries&) {
+                for (auto& each : std::exchange(*held, {}))
+                  each.deliver(machine_response{});
+                return applied{};
+              },
+              [held, self](const machine_query&) -> caf::result<machine_response> {
+                return held->emplace_back(self->make_response_promise<promise>());
               }};
     });
   };
@@ -196,8 +200,7 @@ CAF_TEST(an idle leader whose query hangs transfers leadership until it responds
   for (auto i = 0; i < 2; ++i, cluster.scheduler.run_for(40s))
     cluster.crowd(cluster.leader_of(p), 1, read);
   CAF_CHECK(reports_outage());
-  for (auto& each : std::exchange(held, {}))
-    each.deliver(machine_response{});
+  cluster.propose_with_retry(request_key::of_hash(1), "any", "entry");
   cluster.scheduler.run_for(5s);
   CAF_CHECK(!cluster.status_of(1).load.machine_stalled);
   cluster.move_leader(p, 1);

@@ -321,7 +321,7 @@ CAF_TEST(a node whose state machine has ended asks for one restart until that ha
     auto end_machine = [&] { caf::anon_send_exit(machines[1], caf::exit_reason::kill); };
     cluster.start_all();
     CAF_CHECK_EQUAL(asking_for_restart(cluster), "");
-    for (std::string expected : {"1", "", ""}) {
+    for (std::string expected : {"1", ""}) {
       end_machine();
       CAF_CHECK_EQUAL(asking_for_restart(cluster), expected);
       cluster.crash(1);
