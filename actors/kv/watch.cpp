@@ -148,7 +148,7 @@ struct shared_feed {
   }
 
   /// True if a catch-up feed shows that the replicas have its entries. With a large backlog it pauses before its goal,
-  /// but a resumed feed delivers no entry before it has checked its whole position.
+  /// but a resumed feed delivers entries only after it has checked its position at all replicas that respond.
   [[nodiscard]] bool has_found_its_entries() const {
     return is_far_ahead_of_watches() || parsed_position_before(end()).covers(*goal, hash_range{});
   }

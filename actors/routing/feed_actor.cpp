@@ -65,6 +65,7 @@ private:
     auto source = caf::actor_cast<caf::strong_actor_ptr>(source_);
     if (!source)
       return on_source_down();
+    core_.tick(now());
     if (auto batch = is_delivering_ ? std::nullopt : core_.take_batch())
       deliver(std::move(*batch));
     if (core_.error())

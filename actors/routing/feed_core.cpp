@@ -20,6 +20,9 @@ constexpr unsigned feed_attempts_min = 3;
 /// Reads at a silent node fail fast. It may be the only one that has the entries, so a brief pause must not end the feed.
 constexpr time_span silent_replica_grace = std::chrono::seconds{10};
 
+/// How long a partition that does not respond holds up the others when a feed resumes.
+constexpr time_span position_check_timeout = std::chrono::milliseconds{500};
+
 constexpr std::uint64_t page_bytes_min = 4096;
 
 bool has_begun(const log_cursor& cursor) noexcept {
@@ -100,8 +103,12 @@ feed_core::feed_core(const std::vector<log_cursor>& position, time_span timeout)
 
 void feed_core::on_resumed(time_point now) {
   catch_up_until_ = now + feed_poll_timeout;
-  for (auto& [key, each] : streams_)
-    each.is_unchecked = true;
+  for (const auto& [key, each] : streams_)
+    unchecked_[key] = now + position_check_timeout;
+}
+
+void feed_core::tick(time_point now) {
+  std::erase_if(unchecked_, [&](const auto& each) { return each.second <= now; });
 }
 
 // -- cursors --------------------------------------------------------------------------------------------------------
@@ -180,7 +187,7 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
     for (auto other : neighbours(at))
       request.until = std::min(request.until, other->second.cursor.next);
     if (request.until < each.cursor.next) { // it waits for its neighbour, which needs older entries of the same log
-      each.is_unchecked = false;
+      unchecked_.erase(at->first);
       continue;
     }
     request.waits = each.has_read || now >= catch_up_until_;
@@ -197,7 +204,10 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
 }
 
 std::optional<time_point> feed_core::next_read() const {
-  return scheduled_reads_.empty() || error_ ? std::nullopt : std::optional{scheduled_reads_.begin()->first};
+  auto due = scheduled_reads_.empty() ? time_point::max() : scheduled_reads_.begin()->first;
+  for (const auto& [key, until] : unchecked_)
+    due = std::min(due, until);
+  return due == time_point::max() || error_ ? std::nullopt : std::optional{due};
 }
 
 /// Keyless partitions have no keys to order entries by, so a merge survivor waits until the source is fully read.
@@ -213,7 +223,9 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
   auto has_failed = page.code != status::success || page.next.empty();
   auto may_be_lost = has_failed && (each.lost || page.code == status::snapshot_required);
   if (!may_be_lost) // an unavailable partition must not hold up the others
-    each.is_unchecked = false;
+    unchecked_.erase(at->first);
+  else if (unchecked_.contains(at->first)) // long enough to ask the other replicas
+    unchecked_[at->first] = catch_up_until_;
   auto must_wait = !has_failed && page.merged && reads_from(page.merged, each.cursor.partition);
   if (has_failed || must_wait || page.next == std::vector{each.cursor}) {
     if (read.is_probe)
@@ -295,9 +307,7 @@ bytes feed_core::needed() const {
 
 std::optional<feed_batch> feed_core::take_batch() {
   feed_batch batch;
-  auto may_deliver = !ready_streams_.empty()
-                     && std::ranges::none_of(streams_, [](const auto& each) { return each.second.is_unchecked; });
-  while (!error_ && may_deliver && !ready_streams_.empty() && batch.entries.empty()) {
+  while (!error_ && unchecked_.empty() && !ready_streams_.empty() && batch.entries.empty()) {
     auto at = streams_.find(ready_streams_.front());
     ready_streams_.pop_front();
     if (at == streams_.end() || !at->second.page)

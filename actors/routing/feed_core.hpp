@@ -51,8 +51,11 @@ public:
 
   /// Call it when the feed resumes from a position. A long poll reports entries that it skips only when it ends, so the
   /// listener would not learn that it has caught up. For the length of one poll, cursors therefore first read without waiting.
-  /// Pages wait for the first response of every cursor, so that an expired position fails before any entry is delivered.
+  /// Pages wait briefly for the first response of every cursor, so that an expired position fails before any delivery.
   void on_resumed(time_point now);
+
+  /// Ends that wait when it is due. Call it before `take_batch`.
+  void tick(time_point now);
 
   /// Returns the reads that are due. Call `on_response` exactly once for each.
   std::vector<feed_read> take_reads(time_point now);
@@ -62,7 +65,7 @@ public:
   /// Returns the next batch for the listener. Call it once the previous one is acknowledged.
   std::optional<feed_batch> take_batch();
 
-  /// Returns when the next delayed read is due, if there is one.
+  /// Returns when the next delayed read or `tick` is due, if there is one.
   [[nodiscard]] std::optional<time_point> next_read() const;
 
   /// Returns the error that ended the feed, if any.
@@ -94,7 +97,6 @@ private:
     std::optional<failure> lost = {}; ///< Error from a replica that lacks the entries. Cleared on success.
     bool has_read = false;            ///< True once a read was sent at this position.
     log_index first = end_of_log;     ///< First entry that such a replica could serve.
-    bool is_unchecked = false;        ///< True while the position that the feed has resumed from may have expired.
     bool has_silent_replica = false;  ///< True if a read has timed out. Cleared on success.
   };
 
@@ -110,6 +112,8 @@ private:
   [[nodiscard]] bytes position() const;
 
   time_span timeout_;
+  std::map<stream_key, time_point>
+    unchecked_; ///< Resumed cursors that may have expired, and how long pages wait for each.
   time_point catch_up_until_ = time_point::min();
   stream_map streams_;
   std::set<std::pair<time_point, stream_key>> scheduled_reads_;

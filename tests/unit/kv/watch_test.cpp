@@ -470,6 +470,7 @@ CAF_TEST(large updates share a limit and a listener that holds on to them is clo
   x.begin(lagging);
   x.scheduler.run_for(100ms);
   CAF_CHECK_EQUAL(lagging.count, 1u);
+  x.check(lagging);
   CAF_CHECK_EQUAL(std::ranges::count_if(stuck, has_ended), 4);
 }
 

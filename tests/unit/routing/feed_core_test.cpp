@@ -138,6 +138,24 @@ CAF_TEST(a resumed feed delivers no entry while a part of its position may have 
   }
 }
 
+CAF_TEST(one partition holds up the others of a resumed feed only briefly) {
+  for (auto is_silent : {true, false}) {
+    staged_feed x{{at(1, 5, {0, 9}), at(2, 5, {10, 19})}};
+    x.core.on_resumed(x.now);
+    auto both = x.reads();
+    x.respond(both.at(0), page_to({at(1, 6, {0, 9})}));
+    if (!is_silent) {
+      x.respond(both.at(1), {status::snapshot_required});
+      x.read();
+    }
+    time_point due = x.now + (is_silent ? 500ms : feed_poll_timeout);
+    x.core.tick(due - 1ms);
+    CAF_CHECK(x.core.next_read() == due && !x.core.take_batch());
+    x.core.tick(due);
+    CAF_CHECK(x.core.take_batch());
+  }
+}
+
 CAF_TEST(entries are lost only if no other replica has them) {
   staged_feed x{{at(1, 5)}};
   for (unsigned attempt = 0; attempt < feed_core::attempts_max; ++attempt)
