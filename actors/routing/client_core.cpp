@@ -64,7 +64,6 @@ void client_core::on_disconnected(raft_id node) {
   if (liveness_.is_silent(node))
     avoided_nodes_[node] = now_ + options_.node_avoid_duration;
   liveness_.on_disconnected(node);
-  std::erase_if(feed_attempts_, [&](const feed_attempt& each) { return each.node == node; });
   if (refresh_.pending_node == node)
     on_map_response(node, nullptr);
   refresh_.is_needed = true; // another node may have replaced it
@@ -226,14 +225,12 @@ std::vector<client_send> client_core::session_close_requests() {
 feed_attempt client_core::begin_feed_attempt(raft_id node) {
   feed_attempt attempt{node, now_};
   if (auto is_local = nodes_.at(node); !is_local)
-    feed_attempts_.insert(attempt);
+    liveness_.on_feed_attempt(attempt);
   return attempt;
 }
 
 void client_core::on_feed_attempt_ended(const feed_attempt& attempt, bool has_response) {
-  auto was_open = !feed_attempts_.extract(attempt).empty();
-  if (was_open && has_response)
-    liveness_.on_response(attempt.node, attempt.sent_at, now_);
+  liveness_.on_feed_attempt_ended(attempt, has_response, now_);
 }
 
 void client_core::check_awaited_nodes() {
@@ -245,7 +242,7 @@ void client_core::check_awaited_nodes() {
       waits[request.node].add(*request.partition, request.sent_at, request.spec.bytes);
   if (refresh_.pending_node)
     waits[refresh_.pending_node].add(system_partition, refresh_.requested_at, 0);
-  for (const auto& attempt : feed_attempts_) // any node can take over, so any node is a witness
+  for (const auto& attempt : liveness_.feed_attempts()) // any node can take over, so any node is a witness
     waits[attempt.node].add(system_partition, attempt.sent_at, 0);
   for (const auto& [node, open] : waits) {
     auto is_local = nodes_.at(node);

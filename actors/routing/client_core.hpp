@@ -104,14 +104,6 @@ struct client_completion {
   std::chrono::milliseconds retry_after{0}; ///< Suggested backoff for the caller.
 };
 
-/// A feed read in flight. The actor routes it, and the core only checks that its node is alive.
-struct feed_attempt {
-  raft_id node;
-  time_point sent_at{};
-
-  friend auto operator<=>(const feed_attempt&, const feed_attempt&) = default;
-};
-
 class client_core {
 public:
   explicit client_core(client_core_options options);
@@ -176,7 +168,7 @@ public:
 
   /// True if no request is pending.
   [[nodiscard]] bool is_idle() const noexcept {
-    return requests_.empty() && feed_attempts_.empty();
+    return requests_.empty() && liveness_.feed_attempts().empty();
   }
 
   /// See node_liveness.hpp.
@@ -292,7 +284,6 @@ private:
   std::map<raft_id, time_point> avoided_nodes_; ///< Nodes that timed out, and when their `node_avoid_duration` ends.
   raft_id last_node_;                           ///< Last node in the rotation.
   node_liveness liveness_;
-  std::multiset<feed_attempt> feed_attempts_; ///< Only those at remote nodes.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   map_refresh refresh_;

@@ -25,6 +25,14 @@ struct liveness_check {
   time_point sent_at{};
 };
 
+/// A feed read in flight. The client actor routes it, and the core only checks that its node is alive.
+struct feed_attempt {
+  raft_id node;
+  time_point sent_at{};
+
+  friend auto operator<=>(const feed_attempt&, const feed_attempt&) = default;
+};
+
 class node_liveness {
 public:
   /// Time without a response before a check. It grows with the wait, so that long polls cause few checks.
@@ -98,7 +106,22 @@ public:
     return witnesses;
   }
 
+  void on_feed_attempt(const feed_attempt& attempt) {
+    feed_attempts_.insert(attempt);
+  }
+
+  void on_feed_attempt_ended(const feed_attempt& attempt, bool has_response, time_point now) {
+    auto was_open = !feed_attempts_.extract(attempt).empty();
+    if (was_open && has_response)
+      on_response(attempt.node, attempt.sent_at, now);
+  }
+
+  [[nodiscard]] const std::multiset<feed_attempt>& feed_attempts() const noexcept {
+    return feed_attempts_;
+  }
+
   void on_disconnected(raft_id node) {
+    std::erase_if(feed_attempts_, [&](const feed_attempt& each) { return each.node == node; });
     nodes_.erase(node);
     std::erase_if(checks_, [&](const liveness_check& each) { return each.node == node; });
   }
@@ -124,6 +147,7 @@ private:
 
   std::map<raft_id, node_state> nodes_;
   std::vector<liveness_check> checks_;
+  std::multiset<feed_attempt> feed_attempts_;
 };
 
 } // namespace kommander
