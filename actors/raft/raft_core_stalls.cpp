@@ -42,8 +42,9 @@ constexpr int transfer_backoff_timeouts = 4;
 /// wait for the previous sync.
 constexpr int transferee_speedup_min = 3;
 
-/// A disk hangs once a write has taken this many stall timeouts. Until then, the followers commit without it.
-constexpr int hung_disk_timeouts = 10;
+/// A disk hangs once a write has taken this many stall timeouts. Until then, the followers commit without it,
+/// which is better than an election among slow disks.
+constexpr int hung_disk_timeouts = 30;
 
 } // namespace
 

@@ -112,8 +112,8 @@ private:
   [[nodiscard]] bytes position() const;
 
   time_span timeout_;
-  std::map<stream_key, time_point>
-    unchecked_; ///< Resumed cursors that may have expired, and how long pages wait for each.
+  /// Resumed cursors that may have expired, and how long pages wait for each.
+  std::map<stream_key, time_point> unchecked_;
   time_point catch_up_until_ = time_point::min();
   stream_map streams_;
   std::set<std::pair<time_point, stream_key>> scheduled_reads_;

@@ -144,7 +144,7 @@ struct partition_status {
   std::string quarantine_reason = {};
   compaction_blocker compaction = compaction_blocker::none; ///< What blocks a due compaction.
   std::chrono::milliseconds compaction_stalled_for{0};      ///< How long it has been due without progress.
-  /// How long `applied` has been stuck below `commit` or, on a leader, `commit` below `last`.
+  /// How long `applied` has been stuck below `commit` or, on a leader, `commit` below `last`, or its reads.
   std::chrono::milliseconds stalled_for{0};
   std::vector<raft_id> voters = {}; ///< Voters of the group's own current configuration.
   /// The outgoing voters of a joint configuration, whose majority is also required.

@@ -246,14 +246,14 @@ CAF_TEST(a leader with a slow disk hands over only to a faster voter) {
 }
 
 CAF_TEST(a leader whose successor does not campaign steps down only if its disk hangs) {
-  for (auto own_latency : {4000, 60'000})
+  for (auto own_latency : {4000, 12'000, 60'000})
     for (auto peer_latency : {100, 1000}) {
       auto options = options_for({1, 2, 3});
       options.enable_check_quorum = false;
       owner x{options};
       x.lead();
       auto blocked_ms = 0;
-      for (auto time = 50; time <= 30'000 && x.core.is_leader(); time += 50) {
+      for (auto time = 50; time <= 45'000 && x.core.is_leader(); time += 50) {
         x.core.step(proposal(static_cast<std::uint64_t>(time), {"a"}));
         x.advance(milliseconds{50});
         auto write = x.core.take_output().write;
@@ -266,8 +266,8 @@ CAF_TEST(a leader whose successor does not campaign steps down only if its disk 
           x.core.step(disk_stall_input{true, milliseconds{1000}, milliseconds{1000}});
         blocked_ms += x.core.is_transferring_leadership() ? 50 : 0;
       }
-      CAF_CHECK_EQUAL(x.core.is_leader(), own_latency == 4000);
-      if (own_latency == 4000)
-        CAF_CHECK(peer_latency == 100 ? blocked_ms > 0 && blocked_ms < 10'000 : blocked_ms == 0);
+      CAF_CHECK_EQUAL(x.core.is_leader(), own_latency < 60'000);
+      if (own_latency < 60'000)
+        CAF_CHECK(peer_latency == 100 ? blocked_ms > 0 && blocked_ms < 15'000 : blocked_ms == 0);
     }
 }
