@@ -79,7 +79,12 @@ node_clock::elapsed_bounds node_clock::take_elapsed(const clock_readings& readin
 node_clock::lock node_clock::update(time_point now) {
   lock held{mutex_};
   auto elapsed = take_elapsed(source_ ? source_(now) : clock_readings{now.time_since_epoch(), now.time_since_epoch()});
+  if (source_ && elapsed.least > step_max_) { // a resumed virtual machine can get both clocks wrong
+    elapsed = {.most = elapsed.most};
+    is_disputed_ = true;
+  }
   confirmed_time_ += elapsed.least;
+  unconfirmed_ += elapsed.monotonic - elapsed.least;
   corrected_time_ = after_elapsed(corrected_time_, elapsed.least, rate_);
   steady_time_ = std::min(corrected_time_, after_elapsed(steady_time_, elapsed.monotonic, 1));
   earliest_ = after_elapsed(earliest_, elapsed.least, rate_);
@@ -232,6 +237,7 @@ bool node_clock::slew(const clock_poll& poll, time_point now) {
   constexpr std::chrono::milliseconds rounding{2}; // of a reading, and of its age
   auto held = update(now);
   auto expected = std::exchange(earliest_, log_time_of(poll.wall.earliest));
+  confirm_monotonic_clock(earliest_ - expected);
   raise_time(std::min(poll.wall.earliest, poll.log_clock));
   latest_ = log_time_of(poll.wall.latest);
   ceiling_ = after_elapsed(latest_, poll.round_trip + rounding, 1);
@@ -240,6 +246,14 @@ bool node_clock::slew(const clock_poll& poll, time_point now) {
   is_disputed_ = is_disputed_ && lag().count() > 0;
   measure_rate();
   return std::chrono::abs(earliest_ - expected) > correction_max + poll.round_trip || rate_ * fast_clock_rate < 1;
+}
+
+/// If the majority agrees with the monotonic clock, a slow wall clock must not keep leases from expiring.
+void node_clock::confirm_monotonic_clock(nanoseconds correction) {
+  auto unconfirmed = std::exchange(unconfirmed_, {});
+  if (ceiling_ && correction > correction_max && unconfirmed > correction_max)
+    corrected_time_ =
+      after_elapsed(corrected_time_, std::min(unconfirmed, std::chrono::floor<time_span>(correction)), 1);
 }
 
 /// Both local clocks come from one oscillator, so they cannot reveal that it is too fast. This takes the longest time that

@@ -41,7 +41,11 @@ public:
   static constexpr std::chrono::milliseconds tolerance{250};
 
   /// Without a source, the clock advances with `now` alone. That is for virtual time outside the test kit.
-  explicit node_clock(raft_id node, clock_source source = {}) : node_{node.value()}, source_{std::move(source)} {}
+  /// A step of more than `step_max` between two readings counts only after a poll: it may be a pause, or a jump.
+  explicit node_clock(raft_id node, clock_source source = {}, time_span step_max = time_span::max())
+    : node_{node.value()},
+      source_{std::move(source)},
+      step_max_{step_max} {}
 
   // -- readings ---------------------------------------------------------------------------------------------------
 
@@ -128,6 +132,7 @@ private:
 
   lock update(time_point now);
   elapsed_bounds take_elapsed(const clock_readings& readings);
+  void confirm_monotonic_clock(nanoseconds correction);
   void measure_rate();
   void raise_time(std::uint64_t milliseconds);
   [[nodiscard]] std::chrono::milliseconds lag() const;
@@ -135,6 +140,7 @@ private:
 
   const std::uint64_t node_;
   const clock_source source_;
+  const time_span step_max_;
   std::atomic<std::uint64_t> last_timestamp_{0};   ///< Written under the mutex.
   std::atomic<std::uint64_t> total_advance_ms_{0}; ///< Total advance accepted by `push`, in milliseconds.
   std::atomic<bool> is_synchronized_{false};
@@ -146,6 +152,7 @@ private:
   nanoseconds corrected_time_{}; ///< Like `confirmed_time_`, but at `rate_`.
   nanoseconds steady_time_{};    ///< At most `corrected_time_`.
   nanoseconds slowed_by_{};      ///< Time lost since the clock was last level with the majority.
+  time_span unconfirmed_{};      ///< What only the monotonic clock has shown since the last poll.
   double rate_ = 1;              ///< Below 1 if both local clocks run faster than the majority.
   std::optional<rate_sample> rate_sample_;
 
@@ -154,7 +161,7 @@ private:
   nanoseconds earliest_{};             ///< A majority of the wall clocks has reached it. The clock hurries towards it.
   nanoseconds latest_{};               ///< A majority has not passed it, apart from the delay of the readings.
   std::optional<nanoseconds> ceiling_; ///< `latest_` with that delay. The clock slows beyond it. Unset before a poll.
-  bool is_disputed_ = false;           ///< True if the last start or election left the time uncertain.
+  bool is_disputed_ = false;           ///< True if the last start, election or pause left the time uncertain.
 };
 
 } // namespace kommander

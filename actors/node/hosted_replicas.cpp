@@ -10,7 +10,7 @@
 namespace kommander {
 
 replica_resources::replica_resources(const raft_config& config, raft_id self, clock_source clocks)
-  : clock{std::make_shared<node_clock>(self, std::move(clocks))},
+  : clock{std::make_shared<node_clock>(self, std::move(clocks), std::chrono::seconds{5} + 2 * tick_interval(config))},
     queued{std::make_shared<node_budget>(queue_cost{config.node_queue_entries_max, config.node_queue_bytes_max})},
     writing{
       std::make_shared<node_budget>(queue_cost{config.wal_node_queue_entries_max, config.wal_node_queue_bytes_max})},

@@ -171,11 +171,12 @@ struct timed_cluster : testing::cluster {
 
 } // namespace
 
-CAF_TEST(a jump of one clock on the leader does not move the tickets) {
-  for (auto error :
-       {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min}}) {
+CAF_TEST(a jump of the clocks on the leader does not move the tickets) {
+  for (auto error : {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min},
+                     clock_readings{10min, 10min}}) {
     clocked_cluster cluster;
     auto leader = cluster.leader_of(p);
+    cluster.lead(); // a step discards the time since the last reading
     clock_errors[leader] = error;
     CAF_CHECK(std::chrono::abs(cluster.lead()) < 20ms);
     cluster.scheduler.run_for(1min);
@@ -184,9 +185,9 @@ CAF_TEST(a jump of one clock on the leader does not move the tickets) {
   }
 }
 
-CAF_TEST(a jump of one clock ends no duration early) {
-  for (auto error :
-       {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min}}) {
+CAF_TEST(a jump of the clocks on the leader ends no duration early) {
+  for (auto error : {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min},
+                     clock_readings{10min, 10min}}) {
     clocked_cluster cluster;
     CAF_REQUIRE(cluster.manual(1min).code == status::success);
     clock_errors[cluster.leader_of(p)] = error;
@@ -196,6 +197,15 @@ CAF_TEST(a jump of one clock ends no duration early) {
     cluster.scheduler.run_for(6s);
     CAF_CHECK_EQUAL(cluster.open_tickets(), 0u);
   }
+}
+
+CAF_TEST(the tickets count a pause of all nodes) {
+  clocked_cluster cluster;
+  cluster.scheduler.run_for(10s);
+  for (auto number : cluster.up())
+    clock_errors[number] = {10min, 10min};
+  cluster.scheduler.run_for(1s);
+  CAF_CHECK(std::chrono::abs(cluster.lead() - 10min) < 20ms);
 }
 
 CAF_TEST(the tickets follow wall clocks that drift in either direction) {

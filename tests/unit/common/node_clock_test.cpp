@@ -127,6 +127,18 @@ CAF_TEST(no single clock moves the log clock) {
   }
 }
 
+CAF_TEST(the steady clock follows the majority if one local clock has a wrong rate) {
+  for (auto fault : {machine{.wall_rate = 0}, machine{.wall_rate = 0.5}, machine{.monotonic_rate = 2}}) {
+    three_machines x;
+    x.machines[0] = fault;
+    x.run_for(10s);
+    auto before = x.clocks[0].steady_now(x.now) - x.now;
+    x.run_for(10min);
+    auto gain = x.clocks[0].steady_now(x.now) - x.now - before;
+    CAF_CHECK(gain > -5s && gain < 1ms);
+  }
+}
+
 CAF_TEST(a machine whose clocks both run fast gains time only until a poll measures its rate) {
   three_machines x;
   x.machines[0] = {.monotonic_rate = 1.2, .wall_rate = 1.2};
