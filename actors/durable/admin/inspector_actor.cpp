@@ -1,6 +1,7 @@
 // The caller's side of an inspection.
 #include <algorithm>
 
+#include "actors/common/redaction.hpp"
 #include "actors/durable/admin/scans.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/messaging.hpp"
@@ -42,6 +43,13 @@ failure_or<bytes> unwrap_response(const bytes& reply) {
   if (!found || !is_valid(found->code))
     return failure{status::errored, "the response did not come from durable actors: check that the cluster hosts them"};
   return found->result();
+}
+
+/// A reason may name an actor, or quote an exception or an operator.
+void redact_reasons(types_response& types) {
+  for (auto& [type, reasons] : types)
+    for (auto& [handler, reason] : reasons)
+      reason = "the reason needs the grant inspect without limits";
 }
 
 class inspector_impl final : public inspector_actor::base {
@@ -189,9 +197,12 @@ private:
     auto add_suspensions = [=, this](failure_or<const count_scan*> found) {
       if (!found)
         return finish(found.error());
-      query_types(0, end, [finish, counts = (*found)->counts()](failure_or<types_response> types) mutable {
+      auto details = problem_details_for(sender_);
+      query_types(0, end, [finish, details, counts = (*found)->counts()](failure_or<types_response> types) mutable {
         if (!types)
           return finish(types.error());
+        if (details == problem_details::redacted)
+          redact_reasons(*types);
         for (auto& each : counts.types)
           each.suspended_handlers = (*types)[each.type];
         finish(counts);

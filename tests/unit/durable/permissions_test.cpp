@@ -3,6 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/permissions.hpp"
 #include "kommander/kommander.hpp"
 #include "tests/support/credentials.hpp"
@@ -296,6 +297,22 @@ CAF_TEST(findings name actors only to those who may inspect them all) {
       for (const auto* detail : {"secret", "bounced"})
         CAF_CHECK_EQUAL(test::contains(text, detail), sees_details);
   }
+}
+
+CAF_TEST(the inspector of an HTTP request hides why a type is suspended as findings do) {
+  CAF_REQUIRE(call(bank->inspector(), repair_actor{{"vault", ""}, repair_kind::suspend, "fraud"}).ok());
+  auto sees_reason = [&](const caller& sender) {
+    auto inspector = durable::spawn_inspector(caf::actor_cast<feed_source>(bank->node()), 60s, sender);
+    return test::contains(call(inspector, count_actors{}).value().types.at(0).suspended_handlers.at(""), "fraud");
+  };
+  CAF_CHECK(!sees_reason({"prometheus", "", access_level::monitor}));
+  CAF_CHECK(!sees_reason({"shop", "", access_level::write}));
+  CAF_CHECK(sees_reason({"admin", "", access_level::administer}));
+  caller support{"support", "", access_level::read};
+  support.inspects = true;
+  CAF_CHECK(sees_reason(support));
+  support.actors = {"vault/ann"};
+  CAF_CHECK(!sees_reason(support));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
