@@ -96,8 +96,8 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
       return std::move(previous->first);
     return {status::key_conflict,
             bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
-                  + " belongs to another message, which may have been applied; retry with exactly that message, and "
-                    "use a new key only for a new request"}};
+                  + " belongs to another message, which may have been applied. Do not retry this request: use the key "
+                    "only with exactly that message, and a new key only for a new request"}};
   }
   auto result = run_once();
   if (is_applied(result) || result.code == status::rejected || result.code == status::handler_failed)

@@ -42,12 +42,12 @@ void collect_survivors(std::set<std::string>& all, const std::string& reason) {
 }
 
 std::string describe_survivors(const std::set<std::string>& all, erasure_pass pass) {
-  const auto* option =
-    pass == erasure_pass::drop_results ? "" : ", with --drop-results (drop_results) to remove results and histories";
-  return fmt::format(
-    "{}. The rest is erased. Retry or delete any stuck messages and effects (kommanderctl actor problems), "
-    "and erase again{}",
-    join_with(all, "; "), option);
+  const auto* option = pass == erasure_pass::drop_results
+                         ? ""
+                         : "To remove stored results and histories, erase again with --drop-results (drop_results). ";
+  return fmt::format("{}. The rest is erased. {}If dead letters, waiting messages or failing effects are listed, "
+                     "retry or delete them (kommanderctl actor problems) before you erase again",
+                     join_with(all, "; "), option);
 }
 
 } // namespace

@@ -62,6 +62,8 @@ public:
         return response.content;
       if (response.code == "key_conflict") // a retry cannot help
         check(what, {status::key_conflict, response.reason});
+      if (is_write && response.code == "result_lost") // a retry would be applied again once its key has expired
+        throw command_exit{exit_status::outcome_unknown, "the result of " + what + " is lost: " + response.reason};
       if (response.code == "not_yet")
         throw rejection(response.reason);
       auto problem = actor_json::parse(response.content, nullptr, false);

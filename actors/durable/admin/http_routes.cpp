@@ -265,14 +265,21 @@ typed_json response_body(const http_request&, const repair_result& found) {
                       {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")}});
 }
 
+/// `result_lost` has the outcome `unknown`, which otherwise invites a retry with the same key.
+http_response actor_error(failure cause) {
+  if (cause.code == status::result_lost)
+    cause.message += ". Do not retry: without an idempotency key, or once it has expired, a retry is applied again";
+  return http_error(cause);
+}
+
 http_response to_http_response(const detail::http_offer& offer, const failure_or<bytes>& result) {
   if (!result)
-    return http_error(result.error());
+    return actor_error(result.error());
   if (offer.response_shape == nullptr)
     return {200, "{}\n"};
   auto rendered = json_of_shape(offer.response_shape, *result);
   if (!rendered) // the status of `decode` would say "not applied"
-    return http_error(
+    return actor_error(
       {status::result_lost,
        "the actor has handled the message, but this node cannot read its response: " + rendered.error().message});
   return {200, R"({"response":)" + *rendered + "}\n"};
@@ -543,7 +550,7 @@ public:
       auto request = make_request(route);
       auto inspector = spawn_inspector(route.target.node, inspection_timeout, route.request.sender);
       auto respond = [to = route.reply, received = route.request](failure_or<response_of<message>> found) {
-        to->send(found ? http_response{200, response_body(received, *found).text + "\n"} : http_error(found.error()));
+        to->send(found ? http_response{200, response_body(received, *found).text + "\n"} : actor_error(found.error()));
       };
       inspector->home_system().spawn([=](caf::event_based_actor* self) {
         cafx::use_library_handlers(self);

@@ -172,9 +172,11 @@ void add_suspended_types(const type_suspensions& suspended, std::vector<reported
     for (const auto& [handler, reason] : content.reasons) {
       auto subject =
         handler.empty() ? "Suspended type " + type : fmt::format("Suspended handler {} of {}", handler, type);
+      // Only an operator suspends a whole type. A failing handler has also suspended single actors.
+      auto remedy = handler.empty() ? fmt::format("When the type may run again: kommanderctl actor resume {}", type)
+                                    : fmt::format("Deploy a fix. Then: kommanderctl actor resume {} --all", type);
       auto& added = add_problem(to, finding_code::type_suspended, subject,
-                                fmt::format("Its requests fail and its messages wait, because {}.", reason),
-                                fmt::format("Deploy a fix. Then: kommanderctl actor resume {} --all", type));
+                                fmt::format("Its requests fail and its messages wait, because {}.", reason), remedy);
       auto kind = handler.empty() ? fault_kind::suspended_type : fault_kind::suspended_handler;
       added.faults = {fault_id(kind, type, handler), fault_id(fault_kind::stopped_receivers, type)};
     }
