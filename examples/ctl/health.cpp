@@ -18,6 +18,9 @@ struct seed_address {
 
 failure_or<std::string> cluster_id_at(session& cluster, const endpoint& address) try {
   auto node = cluster.connect_to(address);
+  // A failed handshake has the same status as an unreachable node.
+  if (!node && node.error().message.find("the peer's certificate is not accepted") != std::string::npos)
+    return failure{status::unauthorized, node.error().message};
   if (!node)
     return node.error();
   auto found = cluster.ask(*node, get_status{.partitions = {system_partition}}, 3 * rpc_timeout);
@@ -57,8 +60,9 @@ void require_no_stranger(const std::vector<seed_address>& unverified, const diag
       return;
   for (const auto& seed : unverified)
     if (seed.cluster.error().code == status::unauthorized)
-      throw rejection("the addresses seem to belong to different clusters: " + seed.address
-                      + " rejects the credential that the members accept. Name the nodes of only one cluster");
+      throw rejection(
+        "the addresses seem to belong to different clusters: " + seed.address
+        + " has another CA, or rejects the credential that the members accept. Name the nodes of only one cluster");
 }
 
 /// Otherwise the first address would decide which cluster is checked, while clients write to both.

@@ -209,6 +209,18 @@ CAF_TEST(a shared host name does not hide that a certificate is for another node
   CAF_CHECK(logs("n1", "names n2"));
 }
 
+CAF_TEST(health fails if an address belongs to a cluster with another CA) {
+  tool({"init", directory, "n1@" + host});
+  tool({"init", scratch / "other", "n1@" + host + ":4001"});
+  start("n1");
+  words other{server_path(), "--config=" + (scratch / "other/nodes/n1/server.conf"), "--client-port=7102",
+              "--http-port=8081"};
+  servers["other"] = child{{other, scratch / "other.log"}};
+  auto both = "--node=" + host + ":7101," + host + ":7102";
+  CAF_REQUIRE(sees("clients/admin", {"health", both}, "different clusters"));
+  tool({"--config=" + directory + "/clients/admin/kommanderctl.conf", "health", both}, 1);
+}
+
 CAF_TEST(one member list serves all nodes through growth and lost disks) {
   const words first{"n1", "n2", "n3"}, later{"n4", "n5"};
   tool({"init", directory, "--secret", "n1@" + host, "n2@" + host, "n3@" + host, "n4@" + host, "n5@" + host});
