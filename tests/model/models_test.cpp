@@ -39,3 +39,7 @@ CAF_TEST(a split loses no acknowledged write) {
 CAF_TEST(requests and messages and timers of durable actors take effect exactly once) {
   check_model("durable");
 }
+
+CAF_TEST(commit batches and streams handle each request and message once and in order) {
+  check_model("processor");
+}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [bootstrap | disks | split | durable]. Without an argument: all.
+# Checks the models exhaustively: run.sh [bootstrap | disks | split | durable | processor]. Without an argument: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -106,5 +106,42 @@ if [ "${1:-durable}" = durable ]; then
   done
   for bug in BUNDLE_WAITS_FOR_ALL RETRY_IS_QUEUED ERROR_FAILS_BUNDLE; do
     check_fails "bundle, seeded bug $bug" bundle -DBUG=$bug
+  done
+fi
+if [ "${1:-processor}" = processor ]; then
+  compiler_options="-O0 -DNOREDUCE"
+  sizes="-m10000 -w20"
+  check "a read between two writes" batches -DREQUESTS=3 -DREADS=4
+  check "a read of another client, two faults" batches -DOTHER_CLIENT -DFAULTS=2
+  check "a receipt expires" batches -DEXPIRY=2
+  check "two senders, two faults" streams -DFAULTS=2
+  check "two receivers, two faults" streams -DFAN_OUT -DFAULTS=2
+  check "an inbox and a purge" streams -DPAIRS=1 -DINBOX -DPURGE
+  check "backpressure" streams -DPAIRS=1 -DINBOX -DBACKPRESSURE -DMESSAGES=3
+  check "a backup, two faults" streams -DPAIRS=1 -DBACKUP -DFAULTS=2
+  compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
+  for bug in NO_PREDECESSOR IDS_ARE_COUNTED CACHE_SURVIVES_FAILURE RESPONSE_BEFORE_COMMIT DUPLICATE_BEFORE_COMMIT \
+    READ_WITHOUT_RECEIPT LOWER_SEQUENCE_RUNS RECEIPTS_NOT_MOVED; do
+    check_fails "batches, seeded bug $bug" batches -DREQUESTS=3 -DREADS=4 -DBUG=$bug
+  done
+  for bug in NO_OPENING_ENTRY NO_FENCE RUN_SURVIVES_FAILURE READ_BEFORE_COMMIT NO_BARRIER; do
+    check_fails "reads, seeded bug $bug" batches -DOTHER_CLIENT -DFAULTS=2 -DBUG=$bug
+  done
+  for bug in MOVE_LOSES_TIME RECEIPT_EXPIRES_EARLY DEADLINE_NOT_CHECKED; do
+    check_fails "receipts, seeded bug $bug" batches -DEXPIRY=2 -DBUG=$bug
+  done
+  for bug in PUSH_BEFORE_COMMIT PUSH_SKIPS_OLDEST PUSH_DIVIDES_NUMBER DUPLICATE_ACK_BEFORE_COMMIT ACK_IGNORES_RANGE \
+    MARK_IGNORES_SENDERS MARK_GOES_BACK MARKS_NOT_MOVED MERGE_TAKES_HIGHER_MARK OUTBOX_NOT_MOVED NUMBERS_RESTART \
+    LOCAL_OVERTAKES_OUTBOX; do
+    check_fails "streams, seeded bug $bug" streams -DFAULTS=2 -DBUG=$bug
+  done
+  for bug in OVERTAKES_INBOX PURGE_WITHOUT_TOMBSTONE; do
+    check_fails "inboxes, seeded bug $bug" streams -DPAIRS=1 -DINBOX -DPURGE -DBUG=$bug
+  done
+  for bug in CONGESTION_IGNORED CONGESTION_NOT_POLLED; do
+    check_fails "backpressure, seeded bug $bug" streams -DPAIRS=1 -DINBOX -DBACKPRESSURE -DMESSAGES=3 -DBUG=$bug
+  done
+  for bug in PUSH_TIME_IGNORED ACK_TIME_BEFORE_COMMIT DUPLICATE_ACK_WITHOUT_TIME MOVE_LOSES_TIME; do
+    check_fails "backup, seeded bug $bug" streams -DPAIRS=1 -DBACKUP -DFAULTS=2 -DBUG=$bug
   done
 fi
