@@ -108,13 +108,6 @@ CAF_TEST(an outage is critical and no number of warnings displaces it) {
   CAF_CHECK(has_metrics("kommander_findings{code=\"type_suspended\",severity=\"critical\"} 1\n"));
 }
 
-CAF_TEST(the status and the metrics have the random id of the cluster) {
-  nodes.propose_with_retry(partition_id{1}, "Order", "one"); // the cluster has formed
-  auto id = nodes.call(1, get_status{.node = raft_id{2}}).value().random_cluster_id;
-  CAF_CHECK(!id.empty() && id == nodes.call(1, get_status{}).value().random_cluster_id);
-  CAF_CHECK(has_metrics("kommander_cluster_info{id=\"" + id + "\"} 1\n"));
-}
-
 CAF_TEST(only its code makes a problem critical) {
   make = [] { return application_report{.problems = {{"Suspended type of payment", "t", "r"}}}; };
   CAF_CHECK_EQUAL(findings(), "Suspended type of payment on n2: t. r");
@@ -191,6 +184,18 @@ CAF_TEST(a node releases the report callback when it stops or crashes) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(the status and the metrics have the random id of the cluster) {
+  testing::cluster nodes{
+    [](caf::actor_system& system, std::size_t) { return test::spawn_map<silent_rules>(system, {.detached = false}); },
+    {.adjust = [](raft_config& x) { x.disk_number.reset(); }}}; // only a real bootstrap picks an id
+  for (std::size_t number : {1, 2, 3})
+    CAF_REQUIRE(nodes.start(number));
+  nodes.scheduler.run_for(std::chrono::seconds{30});
+  auto id = nodes.call(1, get_status{.node = raft_id{2}}).value().random_cluster_id;
+  CAF_CHECK(!id.empty() && id == nodes.call(1, get_status{}).value().random_cluster_id);
+  CAF_CHECK(has(nodes.call(2, get_metrics{}).value().text, "kommander_cluster_info{id=\"" + id + "\"} 1\n"));
+}
 
 CAF_TEST(metrics of different releases are summed by name) {
   std::vector<metric_table> sum;

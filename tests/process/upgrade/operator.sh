@@ -67,7 +67,8 @@ check_store() {
 
 # propose_counted CLIENT SEQUENCE: the store rejects the payload when it applies the entry, and the session keeps that result.
 propose_counted() {
-  http /v1/propose -d "{\"partition\": 1, \"payload\": \"x\", \"client\": $1, \"sequence\": $2}" | tee -a /dev/stderr || true
+  http /v1/propose -H 'Content-Type: application/json' \
+    -d "{\"key\": \"counted\", \"payload\": \"x\", \"client\": $1, \"sequence\": $2}" | tee -a /dev/stderr || true
 }
 index_of_counted() { propose_counted "$@" | jq -e '.index | select(. > 0)'; }
 
