@@ -71,6 +71,7 @@ node_clock::elapsed_bounds node_clock::take_elapsed(const clock_readings& readin
   if (std::chrono::abs(monotonic - wall) > tolerance) { // or the clock that is ahead could no longer check the other
     origin_ = readings;
     counted_ = {};
+    result.least = std::min(result.least, result.monotonic); // a step of the wall clock confirms no earlier drift
   }
   return result;
 }
