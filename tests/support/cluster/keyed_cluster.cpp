@@ -183,6 +183,7 @@ propose keyed_cluster::request_for(const std::string& key, const std::string& wo
 
 void keyed_cluster::put(const std::string& key, const std::string& word) {
   auto request = request_for(key, word, ++last_client_);
+  auto may_be_applied = false;
   for (auto tries = 0; tries < 1000; ++tries) {
     if (const auto known = map(); const auto* owner = known.route(request.key.hash())) {
       request.partition = owner->id;
@@ -195,6 +196,12 @@ void keyed_cluster::put(const std::string& key, const std::string& word) {
           words_.insert(word);
           return;
         }
+        // Keys that move without their sessions raise the partition's floor.
+        auto code = response->value ? response->value->code : status::proposal_timeout;
+        if (code == status::session_expired && !may_be_applied)
+          request.sequence = response->value->first_sequence;
+        else if (outcome(code) != proposal_outcome::not_applied)
+          may_be_applied = true;
       }
     }
     scheduler.run_for(20ms);
