@@ -162,6 +162,7 @@ nav:
           - actors/durable/README.md
           - actors/durable/messages.md
           - actors/durable/waits.md
+          - actors/durable/processor.md
       - Write-ahead log:
           - wal/README.md
           - wal/segment/README.md
