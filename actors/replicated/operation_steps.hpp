@@ -12,10 +12,10 @@ namespace kommander {
 /// Returns the part of the source's state that moves. For a removal that is everything, with no target.
 moving_state moving_state_of(const operation_info& operation);
 
-/// True if the library copies the state. Otherwise, `copying` and `fencing` end after their steps.
+/// True if the library copies state: sessions and undecided proposals, and the data unless the application moves it.
+/// Otherwise, `copying` and `fencing` end after their steps.
 inline bool copies_state(const operation_info& operation) noexcept {
-  return (operation.kind == operation_kind::split || operation.kind == operation_kind::merge)
-         && !operation.application_moves_data;
+  return operation.kind == operation_kind::split || operation.kind == operation_kind::merge;
 }
 
 inline bool can_roll_back(operation_phase phase) noexcept {

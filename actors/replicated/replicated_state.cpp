@@ -190,13 +190,13 @@ replicated_state::effect replicated_state::commit_ownership(entry&& committed, c
   auto source_last_index = import_library_state(found.library);
   if (change.step == ownership_step::activate || change.step == ownership_step::release)
     moves_.add({index_, change.what, previous_range, source_last_index});
-  if (change.step == ownership_step::activate && change.without_data)
+  if (change.step == ownership_step::activate && change.without_data && found.library.empty()) // moved by release 0.10
     sessions_.reject_earlier_requests(log_time_ms_);
   auto has_moved = change.step == ownership_step::release;
   auto deletes_data = has_moved || change.step == ownership_step::discard;
   if (has_moved)
     tickets_.drop(change.what);
-  if (change.step == ownership_step::import || (deletes_data && !change.without_data))
+  if ((change.step == ownership_step::import || deletes_data) && !change.without_data)
     return {std::move(committed), std::nullopt};
   return {};
 }

@@ -12,7 +12,8 @@ idempotence idempotence_of(const client_request& request) noexcept {
   return request.is_write ? idempotence::deduplicated : idempotence::read_only;
 }
 
-/// True if the key left `from` with `application_moves_data`, so its new owner cannot deduplicate a retried write.
+/// True if release 0.10 took the key from `from` with `application_moves_data`. It moves no sessions then, so the new
+/// owner cannot deduplicate a retried write.
 bool moved_without_sessions(const partition_map& map, std::optional<partition_id> from, std::uint32_t key_hash) {
   const auto* owner = map.route(key_hash);
   return from && owner != nullptr && owner->id != *from
@@ -591,7 +592,7 @@ void client_core::on_attempt_failed(request_map::iterator at, raft_id node, cons
     worker_backoffs_.emplace(now_ + std::max(delay, with_jitter(result.retry_after, jitter_.next())), number);
     return;
   }
-  if (action == retry::only_with_session && request.spec.is_write)
+  if (action == retry::only_with_session && request.spec.is_write && (!map_ || map_->format < 3))
     request.maybe_applied_partition = request.partition;
   auto& queue = queues_[*request.partition];
   if (action == retry::after_new_map) {

@@ -28,6 +28,7 @@ void fields(Codec& codec, control_proposal& request) {
 template <class Codec>
 void fields(Codec& codec, range_export& request) {
   codec(request.what, request.attempt, request.cursor, request.bytes_max);
+  codec.since(3, request.without_data);
   codec.require(request.what.operation && request.bytes_max > 0);
 }
 

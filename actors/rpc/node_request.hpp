@@ -45,6 +45,7 @@ struct range_export {
   std::uint64_t attempt = 0; ///< A higher attempt number starts a new export.
   bytes cursor;              ///< Position. Empty: the first part.
   std::uint64_t bytes_max = 0;
+  bool without_data = false; ///< True if the application moves its data, so that only `range_part::library` is needed.
 
   friend bool operator==(const range_export&, const range_export&) = default;
 };

@@ -246,10 +246,7 @@ CAF_TEST(a merge ends only the feeds that have not read its source) {
     CAF_CHECK(end.code == status::snapshot_required && has(end.reason, "has deleted the log of partition 2"));
     CAF_CHECK(slow.heard->entries.empty());
     test_feed resumed{x, x.node(3), {.position = complete}};
-    if (application_moves_data) // nothing tells the survivor where the source has ended
-      CAF_CHECK(resumed.await_end().code == status::snapshot_required);
-    else
-      CAF_CHECK_EQUAL(resumed.text_after(1), high + "=2 ");
+    CAF_CHECK_EQUAL(resumed.text_after(1), high + "=2 ");
   }
 }
 

@@ -401,7 +401,7 @@ CAF_TEST(words follow their keys through a split and a merge) {
   }
 }
 
-CAF_TEST(a proposal with a lost response does not follow a key that moves without its sessions) {
+CAF_TEST(a proposal with a lost response is applied once if its key moves without its data) {
   word_cluster x{{}, [](caf::actor_system& system, std::size_t number) {
                    return machine_handle{
                      word_cluster::make(system, number).full}; // a divisible machine would move them
@@ -421,8 +421,38 @@ CAF_TEST(a proposal with a lost response does not follow a key that moves withou
     x.call(leads, split_partition{.source = p, .boundary = order.key.hash(), .application_moves_data = true}));
   x.scheduler.run_for(5s);
   x.lose<>();
-  CAF_CHECK(outcome(x.await(response).code) != proposal_outcome::not_applied);
+  CAF_CHECK_EQUAL(x.await(response).code, status::success);
   CAF_CHECK_EQUAL(words_by_key(x, leads, "a"), ""); // the new owner has not applied it again
+}
+
+CAF_TEST(sessions and undecided proposals follow keys that move without their data) {
+  word_cluster x{{}, [](caf::actor_system& system, std::size_t number) {
+                   return machine_handle{word_cluster::make(system, number).full};
+                 }};
+  auto order = word_for("a", "x");
+  order.client = client_id{7};
+  order.sequence = test::sequence_of(1);
+  hlc_timestamp ticket;
+  for (auto i = 0; i < 10; ++i) { // far ahead of the log clock, where no session floor would reach
+    order.sequence += 50'000'000;
+    ticket = x.call(1, order).value().ticket;
+  }
+  auto manual = word_for("a", "manual");
+  manual.auto_commit = false;
+  auto undecided = x.call(1, manual).value().ticket;
+  auto complete = [&x](const change_partitions& change) {
+    CAF_REQUIRE(x.call(1, await_operation(x.call(1, change).value().operation, 60s)));
+  };
+  const partition_id target{9};
+  complete(
+    split_partition{.source = p, .boundary = order.key.hash(), .target = target, .application_moves_data = true});
+  CAF_CHECK(x.call(1, order).value().ticket == ticket);
+  CAF_CHECK(x.call(1, commit_proposal{.ticket = undecided, .key = "a"}));
+  CAF_CHECK_EQUAL(words_by_key(x, 1, "a"), "manual ");
+  ++order.sequence;
+  ticket = x.call(1, order).value().ticket;
+  complete(merge_partitions{.survivor = p, .source = target, .application_moves_data = true});
+  CAF_CHECK(x.call(1, order).value().ticket == ticket);
 }
 
 // -- timeouts and names -----------------------------------------------------------------------------------------------

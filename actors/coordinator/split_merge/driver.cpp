@@ -12,6 +12,13 @@ constexpr time_span part_age_max = std::chrono::milliseconds{400};
 /// Limit on such deferrals per attempt, because every import may be slow.
 constexpr unsigned fence_deferrals_max = 3;
 
+constexpr const char* upgrade_needed_error =
+  "with application_moves_data, release 0.10 would leave the sessions behind. Upgrade all members first";
+
+bool needs_upgrade(const operation_info& operation, const partition_map& map) {
+  return copies_state(operation) && operation.application_moves_data && map.format < 3;
+}
+
 /// True if a retry would fail the same way.
 bool is_permanent_error(status code) {
   return code == status::invalid_argument || code == status::snapshot_required || code == status::payload_too_large
@@ -143,6 +150,10 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
       start_rollback(progress,
                      "a change of leaders or an error has ended the copy, and writes would wait for all of the next one"
                        + (progress.last_error.empty() ? "" : "; last error: " + progress.last_error));
+    // Only a leader of release 0.10 gets this far, and writes must not wait for an upgrade.
+    if (progress.rollback_reason.empty() && progress.phase == operation_phase::fencing
+        && needs_upgrade(operation, *map_))
+      start_rollback(progress, upgrade_needed_error);
     if (!progress.rollback_reason.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }
@@ -174,7 +185,7 @@ bool split_merge_driver::has_data_to_copy(const operation_progress& progress) no
 }
 
 /// Describes what the operation is waiting for.
-std::string split_merge_driver::blocker_of(const operation_info& operation, const operation_progress& progress) {
+std::string split_merge_driver::blocker_of(const operation_info& operation, const operation_progress& progress) const {
   auto error = progress.last_error.empty() ? "" : "; last error: " + progress.last_error;
   auto steps = current_phase_steps(operation);
   if (!progress.rollback_reason.empty() || (progress.steps_done >= steps.size() && !has_data_to_copy(progress)))
@@ -184,6 +195,8 @@ std::string split_merge_driver::blocker_of(const operation_info& operation, cons
            + (operation.kind == operation_kind::remove
                 ? ". If a majority of the partition's disks is lost for good, remove it by force"
                 : "");
+  if (needs_upgrade(operation, *map_))
+    return upgrade_needed_error;
   auto waits_for_import = progress.data.part && !progress.data.part->data.empty();
   return "the copy has stalled after " + std::to_string(progress.data.offset) + " bytes" + error
          + (waits_for_import ? ". Check import_range of partition " + to_string(operation.target)
@@ -247,6 +260,8 @@ bool split_merge_driver::acquire_copy_slot(operation_progress& progress) const n
 
 /// Imports one part while the next one is exported.
 void split_merge_driver::drive_range_copy(const operation_info& operation, operation_progress& progress) {
+  if (needs_upgrade(operation, *map_)) // waits, since a new cluster soon raises its format
+    return;
   auto& data = progress.data;
   if (data.attempt == 0) {
     // Higher than any earlier attempt id, because earlier leaders had lower terms.
@@ -262,9 +277,9 @@ void split_merge_driver::drive_range_copy(const operation_info& operation, opera
   if (data.part && may_send(progress.control))
     import_part(operation, progress);
   if (!data.is_exported && !data.wants_fence && !data.next && may_send(progress.exporting))
-    progress.exporting.number =
-      requests_.send({request_kind::export_part, operation.id},
-                     range_export{moving_state_of(operation), data.attempt, data.cursor, options_.part_bytes});
+    progress.exporting.number = requests_.send({request_kind::export_part, operation.id},
+                                               range_export{moving_state_of(operation), data.attempt, data.cursor,
+                                                            options_.part_bytes, operation.application_moves_data});
 }
 
 void split_merge_driver::import_part(const operation_info& operation, operation_progress& progress) {
@@ -277,6 +292,7 @@ void split_merge_driver::import_part(const operation_info& operation, operation_
   change.offset = progress.data.offset;
   change.library = part.library;
   change.data = part.data;
+  change.without_data = operation.application_moves_data;
   change.last = part.last;
   change.machine_version = std::max(map_->machine_version, part.machine_version);
   progress.control.number =

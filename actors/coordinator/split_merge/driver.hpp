@@ -114,7 +114,7 @@ private:
   void pump() override;
   void drive(const operation_info& operation, operation_progress& progress);
   void drive_range_copy(const operation_info& operation, operation_progress& progress);
-  [[nodiscard]] static std::string blocker_of(const operation_info& operation, const operation_progress& progress);
+  [[nodiscard]] std::string blocker_of(const operation_info& operation, const operation_progress& progress) const;
   [[nodiscard]] static bool has_data_to_copy(const operation_progress& progress) noexcept;
   [[nodiscard]] bool is_removed(partition_id id) const noexcept;
   [[nodiscard]] bool may_initialize_map() const noexcept;

@@ -78,7 +78,7 @@ std::optional<operation_result> range_mover::check_step(const bytes& payload,
     return {{status::invalid_argument, "the payload is not a map command"}};
   if (replica_.id && !change)
     return {{status::invalid_argument, "the payload is not a step of an operation"}};
-  if (change && change->step == ownership_step::import && !machine_.handles.divisible)
+  if (change && change->step == ownership_step::import && !change->without_data && !machine_.handles.divisible)
     return {{status::snapshot_required,
              machine_.name() + " does not import data of other partitions; use a divisible_state_machine"}};
   if (pending_ownership_)
@@ -199,12 +199,16 @@ void range_mover::continue_exports() {
 /// Returns true if the request was completed.
 bool range_mover::serve(const waiting_export& next) {
   auto error = check_export(next.request);
-  if (!error && !next.is_fenced && !machine_.exports_under_writes) {
+  if (!error && !next.is_fenced && (next.request.without_data || !machine_.exports_under_writes)) {
     next.reply_to({status::success, replica_.known_leader(), {}, {}, {}, {}, false, true});
     return true;
   }
   if (!error && machine_.delivery.handled() < next.index)
     return false;
+  if (!error && next.request.without_data) {
+    next.reply_to(library_part(next.request.what));
+    return true;
+  }
   if (!error && (export_ ? export_->is_superseded_by(next.request) : next.request.cursor.empty())) {
     end_export();
     open_session_ = range_session_base | ++last_session_;
@@ -221,6 +225,17 @@ bool range_mover::serve(const waiting_export& next) {
   return true;
 }
 
+/// Returns the only part of an export without data.
+range_part range_mover::library_part(const moving_state& what) const {
+  range_part part;
+  part.code = status::success;
+  part.leader = replica_.known_leader();
+  part.library = machine_.state().encode_for_key_move(what);
+  part.last = true;
+  part.machine_version = machine_.state().machine_version();
+  return check_part_size(part).value_or(part);
+}
+
 std::optional<operation_result> range_mover::check_export(const range_export& request) const {
   if (auto error = machine_.check_leading())
     return error;
@@ -229,7 +244,7 @@ std::optional<operation_result> range_mover::check_export(const range_export& re
   if (!machine_.state().owner().may_export(request.what))
     return {{status::partition_moved,
              "operation " + to_string(request.what.operation) + " is not in progress in " + replica_.name()}};
-  if (!machine_.handles.divisible)
+  if (!request.without_data && !machine_.handles.divisible)
     return {{status::snapshot_required,
              machine_.name() + " does not export a part of its state; use a divisible_state_machine"}};
   return std::nullopt;

@@ -84,6 +84,7 @@ private:
   [[nodiscard]] control_result import_rejection() const;
   [[nodiscard]] std::optional<operation_result> check_export(const range_export& request) const;
   [[nodiscard]] bool serve(const waiting_export& next);
+  [[nodiscard]] range_part library_part(const moving_state& what) const;
   void request_range(const waiting_export& next);
   void on_exported(const moving_state& what, const state_chunk& chunk);
   [[nodiscard]] std::optional<range_part> check_part_size(const range_part& part) const;

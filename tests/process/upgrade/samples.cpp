@@ -60,7 +60,8 @@ std::vector<node_request> requests() {
     forwarded_request{checkpoint{partition_id{6}}},
     status_request{{partition_id{1}, partition_id{700}}, false, true},
     read_applied{cursor, log_index{30}, 1000, 2, false},
-    erasure_request{77, map_version{8}, true}};
+    erasure_request{77, map_version{8}, true},
+    range_export{{operation_id{9}, partition_id{1}, partition_id{2}, false, {}, true}, 3, {}, 500, true}};
 }
 
 std::vector<node_reply> replies() {

@@ -25,6 +25,8 @@ model_cluster::model_cluster(std::uint64_t seed) : random_{seed, 17} {
   delay_max_ = random_.log_between(1, 40);
   options_.initial_partitions = random_.between(1, 4);
   options_.initial_members = first_members(nodes_max);
+  for (auto& member : options_.initial_members)
+    member.format = format_max();
   options_.copies_max = random_.between(1, 4);
   if (random_.chance(0.5))
     options_.operation_timeout = std::chrono::seconds{random_.between(1, 5)};

@@ -146,8 +146,11 @@ range_part model_partition::export_range(const range_export& question, random_so
   if (!is_ready() || !ownership_.may_export(question.what))
     return rejected(status::restore_in_progress, "the operation does not go on here");
   auto is_fenced = ownership_.fence().has_value();
-  if (!is_fenced && term().value() % 3 == 0) // some leaders have a state machine that needs the fence first
+  // Some leaders have a state machine that needs the fence first.
+  if (!is_fenced && (question.without_data || term().value() % 3 == 0))
     return {status::success, leader(), {}, {}, {}, {}, false, true};
+  if (question.without_data)
+    return {status::success, leader(), {}, bytes{"sessions"}, {}, {}, true};
   if (export_ && (!export_->is_valid_in(term(), ownership_) || random.chance(0.01)))
     export_.reset();
   if (export_ ? export_->is_superseded_by(question) : question.cursor.empty()) {

@@ -209,18 +209,43 @@ CAF_TEST(an operation goes on without a partition that was removed by force) {
   CAF_CHECK_EQUAL(x.asked(), "");
 }
 
-CAF_TEST(the library copies nothing if the application moves its data) {
+CAF_TEST(the library copies only the sessions if the application moves its data) {
+  auto members = first_members(3);
+  for (auto& member : members)
+    member.format = 3;
   stage x{1};
-  map_begin_operation split{operation_kind::split, partition_id{1}, {}, true, 1000, true, false};
-  x.story.commit(split);
+  x.story = {};
+  x.story.commit(map_initialize{1, members});
+  x.story.commit(map_begin_operation{operation_kind::split, partition_id{1}, {}, true, 1000, true, false});
   x.lead();
+  CAF_REQUIRE_EQUAL(x.asked(), "export 1 @");
+  CAF_CHECK(std::get<range_export>(x.open.back().what).without_data);
+  x.give_and_want_fence("", "");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   x.respond("fence");
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
+  x.give("", "", "sessions");
+  CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"\" with library last");
+  CAF_CHECK(decode_ownership_change(std::get<control_proposal>(x.open.back().what).payload)->without_data);
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2 without data");
+}
+
+CAF_TEST(a split without data is rolled back while a member cannot move sessions alone) {
+  stage x{1};
+  x.story.commit(map_begin_operation{operation_kind::split, partition_id{1}, {}, true, 1000, true, false});
+  x.lead();
+  CAF_CHECK_EQUAL(x.asked(), "");
+  x.pass(coordinator_options{}.operation_timeout);
+  auto request = x.asked();
+  CAF_CHECK(request.starts_with("advance 2 copying > rolling_back") && request.ends_with("Upgrade all members first"));
+  x.fencing(operation_id{2}); // by an older leader
+  x.lead(2);
+  CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back"));
 }
 
 CAF_TEST(a merge that is cancelled is unfenced and discarded) {

@@ -244,7 +244,7 @@ CAF_TEST(the target is activated without data if the application moves them) {
   map_story log{1};
   map_begin_operation x{operation_kind::split, partition_id{1}, {}, true, any_key, true, false};
   auto id = log.commit(x).operation;
-  CAF_CHECK(!copies_state(log.operation(id)));
+  CAF_CHECK(copies_state(log.operation(id))); // the sessions
   log.commit_operation(id);
   CAF_CHECK(change_of(ownership_step::activate, log.operation(id), log.state.map()).without_data);
   log.create(9);

@@ -788,6 +788,7 @@ CAF_TEST(a write that may be applied is not retried where its key has moved with
   auto map = std::make_shared<partition_map>(*two_partitions(2, 40));
   map->operations.emplace_back().target = q;
   map->operations.back().application_moves_data = true;
+  map->format = 3; // raised after the move
   x.refresh(map);
   CAF_CHECK(x.sends().empty() && x.end().code == status::session_expired);
 }
