@@ -7,6 +7,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
+#include <spdlog/fmt/fmt.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -46,6 +47,9 @@ constexpr std::uint64_t tombstones_min = 64;
 constexpr std::size_t manifest_bytes_max = 2 * mebibyte;
 
 constexpr std::string_view format_prefix = "kommander.store 1 ";
+
+/// Key of the record with the value of `store_rules::deadlines_are_dates`.
+constexpr const char* dates_key = "dates";
 
 /// From 8.6 on, RocksDB drops the flush requests that were queued before `Resume`. It also discards the request of
 /// `Resume` itself as their duplicate, and then waits forever. Atomic flushes are never deduplicated.
@@ -288,7 +292,11 @@ bool flush_gate::has_pending_flush() const {
   return buffers > 0;
 }
 
-database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_name_{rules} {
+database::database(store_options options, const store_rules& rules)
+  : options_{std::move(options)},
+    rules_name_{rules.name} {
+  if (rules.on_deadline || rules.deadlines_are_dates)
+    dates_record_ = rules.deadlines_are_dates ? "true" : "false";
   namespace fs = std::filesystem;
   fs::create_directories(directory());
   if (std::error_code ignored; fs::is_empty(directory()))
@@ -321,12 +329,8 @@ void database::open() {
   db_options.listeners.push_back(std::make_shared<background_events>(health, flush_gate_));
   flush_gate_.reset(nullptr);
   auto outcome = open_rocksdb(db_options, directory(), db_);
-  if (outcome.ok() && operations() == 0) {
-    rocksdb::WriteOptions no_wal;
-    no_wal.disableWAL = true;
-    if (outcome = db_->Put(no_wal, "format", std::string{format_prefix} + rules_name_); outcome.ok())
-      outcome = db_->Flush({});
-  }
+  if (outcome.ok())
+    outcome = record_rules();
   if (!outcome.ok()) {
     db_.reset();
     throw std::runtime_error{outcome.ToString()};
@@ -336,6 +340,19 @@ void database::open() {
   reclaim_ = {};
   scrub_ = {};
   reclaim_space();
+}
+
+/// Only a new database is flushed here, because an existing one must open on a full disk too.
+rocksdb::Status database::record_rules() {
+  rocksdb::WriteOptions no_wal;
+  no_wal.disableWAL = true;
+  auto is_new = operations() == 0;
+  if (std::string ignored; dates_record_ && db_->Get({}, dates_key, &ignored).IsNotFound())
+    db_->Put(no_wal, dates_key, *dates_record_).PermitUncheckedError(); // the next start tries again
+  if (!is_new)
+    return {};
+  auto outcome = db_->Put(no_wal, "format", std::string{format_prefix} + rules_name_);
+  return outcome.ok() ? db_->Flush({}) : outcome;
 }
 
 /// Read-only, because a writable open would create missing metadata and delete every file not listed in it.
@@ -364,6 +381,10 @@ void database::check_files(const rocksdb::Options& db_options) const {
   if (auto name = found.substr(format_prefix.size()); name != rules_name_)
     throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_name_
                              + "\"; choose another directory"};
+  if (dates_record_ && read_only->Get({}, dates_key, &found).ok() && found != *dates_record_)
+    throw std::runtime_error{fmt::format("deadlines_are_dates is {}, so the stored deadlines would be compared with "
+                                         "the wrong clock; set it back to {}",
+                                         *dates_record_, found)};
 }
 
 void database::fail(const std::string& reason) const {

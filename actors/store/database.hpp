@@ -112,8 +112,8 @@ struct flush_gate {
 
 class database {
 public:
-  /// Opens or creates the database for the rules with this name, or throws.
-  database(store_options options, const std::string& rules);
+  /// Opens or creates the database for these rules, or throws.
+  database(store_options options, const store_rules& rules);
   ~database();
 
   /// Stops the store, and throws `store_failure`.
@@ -200,6 +200,7 @@ public:
 
 private:
   void open();
+  rocksdb::Status record_rules();
   void check_files(const rocksdb::Options& db_options) const;
   time_span verify_after_failure();
   [[nodiscard]] bool would_open() const;
@@ -218,6 +219,7 @@ private:
 
   store_options options_;
   std::string rules_name_;
+  std::optional<std::string> dates_record_;                          ///< Unset if the rules use no deadlines.
   std::unique_ptr<rocksdb::Env> env_ = store_env(options_, *health); ///< Outlives `db_`.
   flush_gate flush_gate_;
   std::unique_ptr<rocksdb::DB> db_;

@@ -17,9 +17,7 @@ namespace kommander::row_storage {
 
 /// State shared by all partitions. The database closes with the last reference.
 struct shared_store {
-  shared_store(const store_options& options, store_rules app_rules)
-    : rules{std::move(app_rules)},
-      db{options, rules.name} {}
+  shared_store(const store_options& options, store_rules app_rules) : rules{std::move(app_rules)}, db{options, rules} {}
 
   const store_rules rules;
   database db;

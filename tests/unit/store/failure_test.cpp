@@ -81,7 +81,7 @@ struct flaky_database {
 
   test::temporary_directory directory{true};
   flaky_env env;
-  row_storage::database db{{directory / "store", least_memory, true, &env}, "scripts"};
+  row_storage::database db{{directory / "store", least_memory, true, &env}, store_rules{"scripts"}};
 };
 
 using hung_call = std::optional<kommander::detail::storage_calls::scope>;
@@ -377,7 +377,7 @@ CAF_TEST(a crash while the files move leaves the whole database in one place) {
     x.shared.reset();
     {
       interrupted_env env;
-      row_storage::database db{{x.directory / "store", least_memory, false, &env}, "scripts"};
+      row_storage::database db{{x.directory / "store", least_memory, false, &env}, store_rules{"scripts"}};
       db.health->stop("an error");
       env.renames_left = renames;
       db.replace();
@@ -387,7 +387,7 @@ CAF_TEST(a crash while the files move leaves the whole database in one place) {
     CAF_CHECK(x.shared->db.health->serves(one) == (renames == 0));
     CAF_CHECK(x.list().empty() == (renames > 0));
     if (renames > 0) {
-      row_storage::database old{{x.directory / "store/failed-1", least_memory}, "scripts"};
+      row_storage::database old{{x.directory / "store/failed-1", least_memory}, store_rules{"scripts"}};
       CAF_CHECK(old.operations() > 1 && scrub_all(old).empty());
     }
   }
@@ -418,7 +418,7 @@ CAF_TEST(an application cannot turn a read error into a result or a rejection) {
 
 CAF_TEST(damage that only a compaction reads stops the store) {
   test::temporary_directory directory{true};
-  row_storage::database db{{directory / "store", least_memory, false}, "scripts"};
+  row_storage::database db{{directory / "store", least_memory, false}, store_rules{"scripts"}};
   auto write = [&](const char* value) {
     rocksdb::WriteBatch batch;
     batch.Put("key", value);
@@ -437,7 +437,7 @@ CAF_TEST(the scrub finds damage in table and blob files with and without file ch
     for (const auto* text : {"small-value", "large-value"}) {
       test::temporary_directory directory{true};
       store_options where{directory / "store", least_memory};
-      std::optional<row_storage::database> db{std::in_place, where, "scripts"};
+      std::optional<row_storage::database> db{std::in_place, where, store_rules{"scripts"}};
       rocksdb::WriteBatch batch;
       batch.Put("small", "small-value");
       batch.Put("large", large_value);
@@ -451,7 +451,7 @@ CAF_TEST(the scrub finds damage in table and blob files with and without file ch
         auto former = wal_test::open_plainly(where.directory, plain);
         CAF_REQUIRE(former->Write({}, &batch).ok() && former->Flush({}).ok());
       }
-      db.emplace(where, "scripts");
+      db.emplace(where, store_rules{"scripts"});
       CAF_CHECK_EQUAL(scrub_all(*db), "");
       flip_bit(where.directory, text);
       CAF_CHECK(contains(scrub_all(*db), "Corruption") && !db->health->is_stopped());
@@ -464,7 +464,9 @@ CAF_TEST(a rejected start changes no file) {
   x.shared->db.sync();
   auto intact = wal_test::image_of(x.shared->db.directory());
   auto path = x.directory / "copy";
-  auto open = [&](const char* rules) { return thrown_by([&] { row_storage::database{{path, least_memory}, rules}; }); };
+  auto open = [&](const char* rules) {
+    return thrown_by([&] { row_storage::database{{path, least_memory}, {rules}}; });
+  };
   for (const auto& [name, content] : intact) {
     if (name != "CURRENT" && !name.starts_with("MANIFEST") && !name.ends_with(".sst"))
       continue;

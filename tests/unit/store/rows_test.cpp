@@ -157,7 +157,7 @@ CAF_TEST(a partition keeps the cluster of its first entry) {
   CAF_CHECK(x.open(one, 7).cluster == 6);
   x.at().handle(drop_partition{one});
   CAF_CHECK(x.open(one, 7).cluster == 7);
-  CAF_CHECK(x.records() == 1);
+  CAF_CHECK(x.records() == 2); // those that describe the rules
 }
 
 CAF_TEST(a put over an existing row costs one read and one write) {
@@ -554,4 +554,21 @@ CAF_TEST(a scan that changes rows has one result however a replica batches its e
   CAF_CHECK_EQUAL(x.said(1, {}), "b=old c=new e=new ");
   auto together = x.at(two).handle(apply_entries{two, {entry_of(1, 1, fill), entry_of(2, 1, {})}});
   CAF_CHECK(together.results.at(0).response.view() == "b=old c=new e=new ");
+}
+
+CAF_TEST(a store keeps the clock that its first rules with deadlines choose) {
+  for (auto are_dates : {false, true}) {
+    auto rules = script_rules();
+    rules.on_deadline = {};
+    direct_store x{rules};
+    rules = script_rules();
+    rules.deadlines_are_dates = are_dates;
+    x.restart_with(rules);
+    x.apply(1, {put("lease", "1", std::chrono::hours{1})});
+    auto changed = rules;
+    changed.deadlines_are_dates = !are_dates;
+    CAF_CHECK(thrown_by([&] { x.restart_with(changed); }).starts_with("deadlines_are_dates is"));
+    x.restart_with(rules);
+    CAF_CHECK_EQUAL(x.list(), "lease=1 ");
+  }
 }
