@@ -31,18 +31,6 @@ bool closes_session(const propose& request) {
   return request.payloads.empty() && request.client && request.type == close_session_type;
 }
 
-/// Never 0. Stored sessions depend on this function, so it must never change.
-std::uint32_t fingerprint_of(const propose& request) {
-  constexpr std::uint64_t multiplier = 0x9e37'79b9'7f4a'7c15; // odd, so that a multiplication loses nothing
-  auto hash = hash64(request.type);
-  auto mix = [&hash](std::uint64_t value) { hash = (hash ^ (hash >> 32) ^ value) * multiplier; };
-  mix(request.key.hash());
-  mix(request.auto_commit ? 1 : 0);
-  for (const auto& payload : request.payloads)
-    mix(hash64(payload.view()));
-  return std::max(static_cast<std::uint32_t>(hash >> 32), std::uint32_t{1});
-}
-
 /// A manual proposal never qualifies: it takes space until its decision, which may not come.
 bool may_use_reserve(const propose& request, const reserve_filter& filter) try {
   return request.auto_commit && filter
@@ -70,6 +58,17 @@ void limit_responses(propose_batch_result& batch) {
 }
 
 } // namespace
+
+std::uint32_t fingerprint_of(const propose& request) {
+  constexpr std::uint64_t multiplier = 0x9e37'79b9'7f4a'7c15; // odd, so that a multiplication loses nothing
+  auto hash = hash64(request.type);
+  auto mix = [&hash](std::uint64_t value) { hash = (hash ^ (hash >> 32) ^ value) * multiplier; };
+  mix(request.key.hash());
+  mix(request.auto_commit ? 1 : 0);
+  for (const auto& payload : request.payloads)
+    mix(hash64(payload.view()));
+  return std::max(static_cast<std::uint32_t>(hash >> 32), std::uint32_t{1});
+}
 
 queue_cost cost_of(const propose& request) noexcept {
   if (closes_session(request))

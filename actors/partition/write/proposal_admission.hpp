@@ -11,6 +11,9 @@
 
 namespace kommander {
 
+/// Returns the `entry_origin::fingerprint`, which is never 0. Stored sessions depend on it, so it must never change.
+std::uint32_t fingerprint_of(const propose& request);
+
 class proposal_admission {
 public:
   /// `set_timer` must arrange for `admit_deferred` to be called after the given delay.

@@ -19,6 +19,7 @@
 #include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/status_encoding.hpp"
+#include "actors/partition/write/proposal_admission.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/map_fields.hpp"
@@ -103,6 +104,15 @@ sample sample_of_state(const replicated_state& state) {
             auto found = replicated_state::decode(input);
             return found ? std::string{found->encode().view()} : std::string{};
           }};
+}
+
+/// A session stores the fingerprint, and the next release compares it with that of a retry.
+named_samples samples_of_a_fingerprint() {
+  const propose request{.type = "Order", .payloads = text("one"), .key = "ada"};
+  const entry_origin origin{client_id{7}, time_based_sequence_min + 1, fingerprint_of(request)};
+  replicated_state state;
+  state.commit({log_index{1}, raft_term{1}, {1 << 22, 1}, entry_kind::command, request.type, text("one"), origin});
+  return {{"replicated_state_3", sample_of_state(state)}};
 }
 
 /// What format 2 has added to partition 0: the members' initial format, and metadata.
@@ -226,7 +236,8 @@ named_samples samples(caf::actor_system& system) {
                            return found ? net::encode_introduction(found->address, found->identity) : std::string{};
                          }};
   for (auto more : {samples_by_caf(system), test::samples_of_each_kind(), test::samples_of_the_client_port(system),
-                    test::samples_of_services(), test::samples_of_small_formats(), samples_of_a_format_2_map()})
+                    test::samples_of_services(), test::samples_of_small_formats(), samples_of_a_format_2_map(),
+                    samples_of_a_fingerprint()})
     all.merge(more);
   return all;
 }

@@ -572,3 +572,37 @@ CAF_TEST(a store keeps the clock that its first rules with deadlines choose) {
     CAF_CHECK_EQUAL(x.list(), "lease=1 ");
   }
 }
+
+CAF_TEST(an erasure pauses its search at a bounded number of results and misses none) {
+  constexpr std::uint32_t key_hashes = 700, rows_per_key = 100;
+  auto rules = script_rules();
+  rules.redact = [](std::string_view name, const key_rows& rows) -> std::optional<redaction> {
+    if (!rows.get(name))
+      return std::nullopt;
+    return redaction{"results", {.type = std::string{name}, .payloads = "drop"}};
+  };
+  direct_store x{rules};
+  script results;
+  for (std::uint32_t i = 0; i < rows_per_key; ++i)
+    results.push_back({verb::put, std::to_string(i), "secret"});
+  for (std::uint32_t key_hash = 0; key_hash < key_hashes; ++key_hash)
+    x.apply(key_hash, results);
+  prepare_erasure request{one, 1, {}, erasure_pass::drop_results};
+  erasure_readiness reply;
+  for (auto poll = 0; poll < 8; ++poll)
+    reply = x.at().handle(request);
+  CAF_CHECK_EQUAL(reply.blocker, "it has yet to drop the results in 65536 rows");
+  std::size_t redacted = 0;
+  for (auto poll = 0; poll < 1000 && !reply.blocker.empty(); ++poll) {
+    request.now += erasure_grace_period;
+    reply = x.at().handle(request);
+    std::map<std::uint32_t, script> removals;
+    for (const auto& each : reply.redactions)
+      removals[each.key.hash()].push_back(erase(each.type));
+    for (const auto& [key_hash, steps] : removals)
+      x.apply(key_hash, steps);
+    redacted += reply.redactions.size();
+  }
+  CAF_CHECK_EQUAL(reply.blocker, "");
+  CAF_CHECK_EQUAL(redacted, key_hashes * rows_per_key);
+}
