@@ -219,7 +219,8 @@ struct access_control::credential_table {
 access_control::access_control(const security_config& config, std::shared_ptr<audit_trail> audit)
   : mode_{config.mode},
     file_{config.credentials_file},
-    audit_{std::move(audit)} {}
+    audit_{std::move(audit)},
+    reader_{"it", [file = file_] { return read_credentials_file(file); }} {}
 
 failure_or<std::shared_ptr<access_control>> access_control::open(const security_config& config,
                                                                  std::shared_ptr<audit_trail> audit) {
@@ -238,7 +239,7 @@ failure_or<done> access_control::read_file() {
   auto failed = [this](const failure& reason) {
     return invalid_argument("credentials_file is \"" + file_ + "\", but " + reason.message);
   };
-  auto text = read_credentials_file(file_);
+  auto text = table_ ? reader_.read() : read_credentials_file(file_); // a slow disk must not fail the start
   if (!text)
     return failed(text.error());
   if (!table_ || table_->text != *text) {

@@ -13,6 +13,7 @@
 #include "actors/common/audit.hpp"
 #include "kommander/config.hpp"
 #include "net/security/channel.hpp"
+#include "net/security/timed_reader.hpp"
 
 namespace kommander::net {
 
@@ -63,7 +64,7 @@ public:
   static failure_or<std::shared_ptr<access_control>> open(const security_config& config,
                                                           std::shared_ptr<audit_trail> audit);
 
-  /// Call for every request. Reloads the file if due. If the file is invalid, the previous credentials stay in use.
+  /// Call for every request. Reloads the file if due. If it is invalid or hangs, the previous credentials stay in use.
   [[nodiscard]] auth_result identify(const presented_credentials& proof, clock::time_point now = clock::now());
 
   /// Reloads the file if due. Without this, a node that gets no requests would report stale credentials.
@@ -94,6 +95,7 @@ private:
   const std::string file_;
   const std::shared_ptr<audit_trail> audit_;
   std::mutex mutex_;
+  timed_reader<std::string> reader_;
   std::shared_ptr<const credential_table> table_; ///< Null without a file.
   clock::time_point next_reload_{};
   std::map<std::uint64_t, std::function<void()>> listeners_;

@@ -39,6 +39,7 @@ tls_factory::tls_factory(security_config settings, bool require_client_certifica
     request_client_certificate_{request_client_certificate},
     self_{self},
     reload_interval_{reload_interval},
+    reader_{"the certificate, its key and the CA", [files = settings_] { return read_tls_files(files); }},
     next_poll_{clock::now() + reload_interval} {
   // nop
 }
@@ -101,7 +102,7 @@ std::string tls_factory::reload_problem() const {
 
 failure_or<done> tls_factory::reload() const {
   std::lock_guard guard{reload_mutex_};
-  return reinstall(read_tls_files(settings_));
+  return reinstall(reader_.read());
 }
 
 failure_or<done> tls_factory::reload_all() {
@@ -122,7 +123,7 @@ failure_or<done> tls_factory::reload_all() {
 
 failure_or<bool> tls_factory::reload_if_changed() const {
   std::lock_guard guard{reload_mutex_};
-  auto files = read_tls_files(settings_);
+  auto files = reader_.read();
   // A missing file is reported each time, because it may need an administrator.
   auto is_known = files && *files == last_tried_files_;
   if (is_known && reload_problem().empty())

@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "net/security/channel.hpp"
+#include "net/security/timed_reader.hpp"
 #include "net/security/tls_context.hpp"
 
 namespace kommander::net {
@@ -77,9 +78,10 @@ private:
   const bool request_client_certificate_;
   const raft_id self_;
   const std::chrono::seconds reload_interval_;
-  mutable std::mutex reload_mutex_;    ///< Locked before `mutex_`.
-  mutable tls_files last_tried_files_; ///< Protected by `reload_mutex_`.
-  mutable std::mutex mutex_;           ///< Protects the fields below.
+  mutable std::mutex reload_mutex_;        ///< Locked before `mutex_`.
+  mutable timed_reader<tls_files> reader_; ///< Protected by `reload_mutex_`.
+  mutable tls_files last_tried_files_;     ///< Protected by `reload_mutex_`.
+  mutable std::mutex mutex_;               ///< Protects the fields below.
   mutable tls_context_ptr context_;
   mutable clock::time_point next_poll_;
   mutable std::string reload_problem_;

@@ -5,8 +5,12 @@
 #include <caf/test/unit_test.hpp>
 
 #include <filesystem>
+#include <semaphore>
 
 #include "tests/support/certificates.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/hanging_file.hpp"
+#include "tests/support/skip.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
@@ -161,6 +165,33 @@ CAF_TEST(a changed file rotates and revokes and an invalid one changes nothing) 
   test::write_text(x.file, "* none");
   CAF_CHECK(x.of(token_proof("second")) == "*no credential none");
   CAF_CHECK(x.audit->credentials_problem().empty());
+}
+
+CAF_TEST(a file that hangs is reported while the previous credentials keep working) {
+  listed_callers x{"ada write" + first_token};
+  test::write_text(x.file, "ada read" + first_token);
+  {
+    test::hanging_file hang{x.file};
+    if (test::skipped(hang.skip_reason))
+      return;
+    for (auto i = 0; i < 100; ++i)
+      CAF_REQUIRE_EQUAL(x.of(token_proof("first")), "ada write");
+    CAF_CHECK(x.audit->credentials_problem().ends_with("check the file system"));
+  }
+  CAF_CHECK(test::eventually([&] { return x.of(token_proof("first")) == "ada read"; }, std::chrono::seconds{30}));
+  CAF_CHECK_EQUAL(x.audit->credentials_problem(), "");
+}
+
+CAF_TEST(a read that misses its timeout still delivers its result) {
+  auto reads = std::make_shared<std::counting_semaphore<>>(0);
+  net::timed_reader<std::string> reader{"it", [reads] {
+                                          reads->acquire();
+                                          return std::string{"content"};
+                                        }};
+  CAF_CHECK(!reader.read());
+  reads->release();
+  CAF_CHECK(test::eventually([&] { return reader.read().ok(); }));
+  reads->release(); // ends the next read
 }
 
 CAF_TEST(a certificate keeps its sessions when the first file lists it) {

@@ -8,6 +8,8 @@
 #include <filesystem>
 
 #include "tests/support/eventually.hpp"
+#include "tests/support/hanging_file.hpp"
+#include "tests/support/skip.hpp"
 #include "tests/unit/net/tls_fixture.hpp"
 
 using namespace kommander;
@@ -192,6 +194,18 @@ CAF_TEST(a certificate that is not valid yet is loaded once it is valid) {
   };
   CAF_CHECK(eventually(is_taken, timeout, 50ms));
   CAF_CHECK(from->reload_problem().empty() && opens());
+}
+
+CAF_TEST(a file that hangs is reported while connections use the previous certificates) {
+  from = tls_factory::load(from_settings, true, false, {}, 0s).value();
+  {
+    hanging_file hang{from_settings.private_key_file};
+    if (skipped(hang.skip_reason))
+      return;
+    CAF_CHECK(opens() && opens());
+    CAF_CHECK(contains(from->reload_problem(), "check the file system"));
+  }
+  CAF_CHECK(eventually([&] { return opens() && from->reload_problem().empty(); }, timeout, 50ms));
 }
 
 CAF_TEST(a connection to one port makes the other ports of the node check the files) {
