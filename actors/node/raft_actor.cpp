@@ -345,6 +345,8 @@ private:
     if (node_.is_running()) {
       result.maintenance = notifier_.is_drained();
       result.joined = leadership_.votes().are_complete && has_assigned_replicas(*node_.links->map(), node_.self.id);
+      if (auto map = node_.links->map(); !map || map->format < 3) // the requester may run release 0.10
+        result.cpu = {};
     }
     return result;
   }
@@ -366,7 +368,7 @@ private:
   store_rebuild rebuild_{node_, replicas_.running(), leadership_};
   erasure_driver erasures_{node_, helpers_};
   local_eraser eraser_{node_, logs_, replicas_};
-  load_meter load_;
+  load_meter load_{cpu_source_of(node_)};
   leader_waits waits_{node_, leadership_, locator_, helpers_.member};
   request_router router_{node_, replicas_.running(), leadership_, locator_, helpers_};
   feed_router feeds_{node_, replicas_.running(), locator_, helpers_};

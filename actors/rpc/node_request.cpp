@@ -154,6 +154,7 @@ void fields(Codec& codec, load_report& reply) {
   reply_fields(codec, reply);
   codec(reply.reluctant, reply.leaders, reply.maintenance, reply.joined);
   codec.list(reply.led, listed_partitions_max);
+  codec.since(3, reply.cpu.capacity, reply.cpu.used, reply.cpu.idle);
   codec.require((reply.led.empty() || reply.led.front().partition)
                 && std::ranges::adjacent_find(reply.led, std::ranges::greater_equal{}, &leader_load_entry::partition)
                      == reply.led.end());

@@ -138,6 +138,15 @@ struct leader_load_entry {
   friend bool operator==(const leader_load_entry&, const leader_load_entry&) = default;
 };
 
+/// A node's use of the CPUs since its last report, in thousandths of a core. All 0 if unknown.
+struct cpu_load {
+  std::uint64_t capacity = 0; ///< What the process may use.
+  std::uint64_t used = 0;     ///< What it has used.
+  std::uint64_t idle = 0;     ///< The part of the capacity that no process has used.
+
+  friend bool operator==(const cpu_load&, const cpu_load&) = default;
+};
+
 struct load_report {
   status code = status::errored;
   raft_id leader; ///< The responding node.
@@ -147,6 +156,7 @@ struct load_report {
   std::uint64_t leaders = 0;          ///< Number of partitions that it leads, including partition 0.
   bool maintenance = false;           ///< True if the node knows that it is in maintenance.
   bool joined = false;                ///< True if the node votes in all partitions that it should have.
+  cpu_load cpu = {};
 
   friend bool operator==(const load_report&, const load_report&) = default;
 };

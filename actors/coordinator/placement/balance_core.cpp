@@ -88,11 +88,9 @@ void balance_core::plan() {
       successors.push_back(id);
   }
   leaders_view view;
-  loads_.emplace();
   for (const auto& [id, report] : reports_) {
     auto& led = view[id];
     for (const auto& load : report.led) {
-      loads_->push_back(load);
       auto led_for = static_cast<std::int64_t>(std::min<std::uint64_t>(load.led_for_seconds, 86'400));
       led.push_back(
         {load.partition, static_cast<double>(load.operations_per_second), std::chrono::seconds{led_for}, successors});
@@ -113,7 +111,7 @@ void balance_core::plan() {
   moves_ = plan_balance(nodes, view, cooling_down, {.moves_max = options_.leader_balancer_moves_max});
   std::ranges::reverse(moves_);
   counters_.planned += moves_.size();
-  reports_.clear();
+  loads_ = std::exchange(reports_, {});
   start_transfers();
 }
 

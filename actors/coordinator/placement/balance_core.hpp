@@ -44,8 +44,8 @@ public:
     return requests_.take_unsent();
   }
 
-  /// Returns the loads of all partitions, once after each complete poll.
-  std::optional<std::vector<leader_load_entry>> take_loads() {
+  /// Returns the reports of all nodes that may lead, once after each complete poll.
+  std::optional<std::map<raft_id, load_report>> take_loads() {
     return std::exchange(loads_, std::nullopt);
   }
 
@@ -77,7 +77,7 @@ private:
   time_point next_round_at_{};
   bool is_polling_load_ = false; ///< True if the in-flight requests are load polls rather than transfers.
   std::map<raft_id, load_report> reports_;
-  std::optional<std::vector<leader_load_entry>> loads_;
+  std::optional<std::map<raft_id, load_report>> loads_;
   std::vector<leader_move> moves_;               ///< Planned transfers in reverse order.
   std::map<partition_id, time_point> cooldowns_; ///< When each partition's cooldown ends.
   std::map<raft_id, avoided_node> avoided_nodes_;

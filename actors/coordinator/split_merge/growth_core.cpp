@@ -24,6 +24,10 @@ std::optional<replica_sizes> growth_core::on_diagnosis(std::uint64_t number, con
     schedule_measurement(options_.busy_measure_interval);
     return std::nullopt;
   }
+  overloaded_nodes_.clear();
+  for (const auto& found : report->findings)
+    if (found.code == finding_code::overloaded)
+      overloaded_nodes_.insert(found.node);
   auto sizes = replica_sizes_from(*report, *map_, options_.split_bytes);
   sizes.version = version;
   auto has_changed = std::exchange(sizes_, sizes.bytes) != sizes_;
@@ -38,11 +42,16 @@ std::optional<replica_sizes> growth_core::on_diagnosis(std::uint64_t number, con
   return sizes;
 }
 
-void growth_core::on_loads(const std::vector<leader_load_entry>& loads) {
-  auto before = std::exchange(busy_rounds_, {});
-  for (const auto& load : loads)
-    if (load.operations_per_second >= busy_rate_min)
-      busy_rounds_[load.partition] = before[load.partition] + 1;
+void growth_core::on_loads(const std::map<raft_id, load_report>& loads) {
+  busy_.clear();
+  for (const auto& [node, report] : loads)
+    for (const auto& load : report.led)
+      if (load.operations_per_second >= busy_rate_min)
+        busy_.insert(load.partition);
+  spare_nodes_ = count_spare_nodes(loads);
+  auto before = std::exchange(bottleneck_rounds_, {});
+  for (auto id : find_bottlenecks(loads, overloaded_nodes_))
+    bottleneck_rounds_[id] = before[id] + 1;
 }
 
 /// False if no decision depends on a measurement, so that it only checks whether any size is reported yet.
@@ -64,7 +73,9 @@ void growth_core::reset_state() {
   next_measurement_ = time_point::max();
   sizes_.clear();
   below_merge_size_since_.clear();
-  busy_rounds_.clear();
+  busy_.clear();
+  bottleneck_rounds_.clear();
+  overloaded_nodes_.clear();
   rollbacks_.clear();
   last_ended_operation_ = {};
   blocked_resizes_.clear();
@@ -89,8 +100,13 @@ void growth_core::on_map_changed() {
 void growth_core::record_outcome(const operation_info& operation) {
   last_ended_operation_ = operation.id;
   if (operation.phase == operation_phase::done) {
-    busy_rounds_.erase(operation.source); // measured with other keys
-    return void(rollbacks_.erase(operation.source));
+    bottleneck_rounds_.erase(operation.source); // measured with other keys
+    if (operation.kind == operation_kind::split && spare_nodes_ > 0)
+      --spare_nodes_;
+    if (spare_nodes_ == 0) // new rounds must show that CPUs are still idle
+      bottleneck_rounds_.clear();
+    rollbacks_.erase(operation.source);
+    return;
   }
   auto& failed = rollbacks_[operation.source];
   failed.until = now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, failed.count++);
@@ -102,9 +118,10 @@ void growth_core::record_outcome(const operation_info& operation) {
 void growth_core::plan(const diagnosis& report) {
   growth_history history{now_ < paused_until_};
   history.splits_by_load = options_.enable_leader_balancer;
-  for (const auto& [id, rounds] : busy_rounds_)
+  history.busy = busy_;
+  for (const auto& [id, rounds] : bottleneck_rounds_)
     if (rounds >= 2) // one round may be a burst, or have begun before the last split
-      history.busy.insert(id);
+      history.bottlenecks.insert(id);
   for (const auto& [id, size] : sizes_)
     if (!is_below_merge_size(size, options_.split_bytes))
       below_merge_size_since_.erase(id);

@@ -33,7 +33,7 @@ public:
   std::optional<replica_sizes> on_diagnosis(std::uint64_t number, const diagnosis* report);
 
   /// Takes the loads from one round of the leader balancer.
-  void on_loads(const std::vector<leader_load_entry>& loads);
+  void on_loads(const std::map<raft_id, load_report>& loads);
 
   /// Responses to dropped requests are ignored.
   void on_response(std::uint64_t number, const control_result& result);
@@ -78,7 +78,10 @@ private:
   time_point next_measurement_ = time_point::max();
   std::map<partition_id, std::uint64_t> sizes_; ///< From the last measurement.
   std::map<partition_id, time_point> below_merge_size_since_;
-  std::map<partition_id, unsigned> busy_rounds_;       ///< Consecutive rounds at `busy_rate_min` or above.
+  std::set<partition_id> busy_;                        ///< Partitions at `busy_rate_min` or above in the last round.
+  std::map<partition_id, unsigned> bottleneck_rounds_; ///< Consecutive rounds in which `find_bottlenecks` had them.
+  std::size_t spare_nodes_ = 0;                        ///< Of the last round, less one for each split since.
+  std::set<raft_id> overloaded_nodes_;                 ///< From the last measurement.
   std::map<partition_id, rollback_history> rollbacks_; ///< Keyed by source partition.
   operation_id last_ended_operation_;                  ///< Last automatic operation that `rollbacks_` includes.
   std::vector<blocked_resize> blocked_resizes_;

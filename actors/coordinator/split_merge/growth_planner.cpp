@@ -14,6 +14,28 @@ namespace {
 /// Reported sizes are capped at this value, so that their sums cannot overflow.
 constexpr std::uint64_t counted_bytes_max = std::uint64_t{1} << 46;
 
+/// A node with a smaller idle share is saturated. The rest is needed for the copy.
+constexpr std::uint64_t saturated_idle_percent = 20;
+
+/// A node with this idle share can take over half of a saturated leader's work, which it may be replicating already.
+constexpr std::uint64_t spare_idle_percent = 40;
+
+/// A partition is a pipeline of a few sequential stages, so it cannot use all cores of a large machine.
+constexpr std::uint64_t partition_millicores_max = 2000;
+
+/// True for an unknown load, so that only an overload splits partitions where /proc is hidden.
+bool has_idle_share(const cpu_load& cpu, std::uint64_t percent) {
+  return 100 * cpu.idle >= percent * cpu.capacity;
+}
+
+/// Estimates the CPU use of a partition from its share of the leader's operations.
+bool exhausts_pipeline(const leader_load_entry& partition, const load_report& leader) {
+  std::uint64_t operations = 0;
+  for (const auto& each : leader.led)
+    operations += each.operations_per_second;
+  return leader.cpu.used * partition.operations_per_second >= partition_millicores_max * operations;
+}
+
 /// True if a copy would add to the problem, or would probably fail.
 bool blocks_resizing(finding_code code) {
   switch (code) {
@@ -74,7 +96,7 @@ public:
     for (const auto& partition : partitions_)
       if (partition.bytes > split_bytes_)
         consider_size_split(partition);
-      else if (history_.busy.contains(partition.info->id) && is_wide(partition.info->range))
+      else if (history_.bottlenecks.contains(partition.info->id) && is_wide(partition.info->range))
         consider_load_split(partition);
     std::ranges::sort(partitions_, {}, [](const sized_partition& x) { return x.info->range; });
     for (std::size_t i = 1; i < partitions_.size(); ++i)
@@ -211,7 +233,7 @@ private:
   void consider_load_split(sized_partition partition) {
     partition.basis.middle = {}; // halves the key hashes instead of the data
     if (auto found = split_blocker(partition); !found)
-      begin_split(partition, "it serves " + std::to_string(busy_rate_min) + " or more operations per second");
+      begin_split(partition, "it saturates its leader while the cluster has idle CPUs");
     else if (found->is_persistent)
       block(partition.info->id, "{is|are} busy, and not split: " + found->cause, found->remedy);
   }
@@ -292,6 +314,31 @@ replica_sizes replica_sizes_from(const diagnosis& report, const partition_map& m
       if (is_same_node(each.node, member.id) && each.available_bytes != UINT64_MAX)
         result.available_bytes.emplace(member.id, each.available_bytes);
   return result;
+}
+
+std::size_t count_spare_nodes(const std::map<raft_id, load_report>& loads) {
+  std::size_t count = 0;
+  for (const auto& [node, report] : loads)
+    if (!report.reluctant && has_idle_share(report.cpu, spare_idle_percent))
+      ++count;
+  return count;
+}
+
+std::set<partition_id> find_bottlenecks(const std::map<raft_id, load_report>& loads,
+                                        const std::set<raft_id>& overloaded_nodes) {
+  if (count_spare_nodes(loads) == 0)
+    return {};
+  std::set<partition_id> bottlenecks;
+  for (const auto& [node, report] : loads) {
+    auto is_this_node = [id = node](raft_id other) { return is_same_node(id, other); };
+    // Handlers that block overload a node without using its CPUs.
+    auto is_saturated =
+      !has_idle_share(report.cpu, saturated_idle_percent) || std::ranges::any_of(overloaded_nodes, is_this_node);
+    for (const auto& each : report.led)
+      if (each.operations_per_second >= busy_rate_min && (is_saturated || exhausts_pipeline(each, report)))
+        bottlenecks.insert(each.partition);
+  }
+  return bottlenecks;
 }
 
 growth_plan plan_growth(const partition_map& map, const diagnosis& report, std::uint64_t split_bytes,

@@ -3,8 +3,8 @@
 /// Partitions split above `split_bytes` and merge below a quarter of it. This hysteresis keeps a merged partition far
 /// from splitting, and the halves of a split far from merging.
 ///
-/// A busy partition is halved while it is *wide*: while it owns more than half of a voter's share of the key hashes.
-/// Hashing spreads the load of many keys evenly, so narrower partitions would only shrink batches, and a hot key stops
+/// More partitions make smaller batches, so load splits only a *bottleneck*, and only while it is *wide*: while it owns
+/// more than half of a voter's share of the key hashes. Hashing spreads the load of many keys evenly, and a hot key stops
 /// causing splits there. No merge creates a wide partition, so load that comes and goes cannot cause flapping.
 #pragma once
 
@@ -16,6 +16,7 @@
 
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/replica_selector.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "kommander/diagnosis.hpp"
 
 namespace kommander {
@@ -23,8 +24,7 @@ namespace kommander {
 /// Automatic splits stop at this many partitions.
 inline constexpr std::size_t automatic_partitions_max = 10'000;
 
-/// Operations per second that make a partition busy. Well below what saturates a slow machine, so that the copy has
-/// capacity left. On a fast machine the splits come early, but there are no more of them.
+/// Operations per second that make a partition busy. Below this rate, something else is keeping its leader's CPUs busy.
 inline constexpr std::uint64_t busy_rate_min = 1000;
 
 /// Maximum length of `growth_plan::blocked`.
@@ -42,8 +42,9 @@ struct growth_history {
   std::set<partition_id> merge_candidates =
     {}; ///< Partitions for which `is_below_merge_size` has held for long enough.
   std::map<partition_id, failed_resize> failures = {};
-  bool splits_by_load = false;      ///< True if the leader balancer runs, which measures the load.
-  std::set<partition_id> busy = {}; ///< Partitions that have stayed at `busy_rate_min` or above.
+  bool splits_by_load = false;             ///< True if the leader balancer runs, which measures the load.
+  std::set<partition_id> busy = {};        ///< Partitions at `busy_rate_min` or above, which are not merged.
+  std::set<partition_id> bottlenecks = {}; ///< Partitions that `find_bottlenecks` keeps returning.
 };
 
 struct growth_plan {
@@ -58,6 +59,14 @@ constexpr bool is_below_merge_size(std::uint64_t size, std::uint64_t split_bytes
 
 /// Extracts the sizes for replica placement from a diagnosis, keyed by the map's ids. `split_bytes` may be 0.
 replica_sizes replica_sizes_from(const diagnosis& report, const partition_map& map, std::uint64_t split_bytes);
+
+/// Returns the number of nodes with enough idle CPUs to lead half of a bottleneck.
+std::size_t count_spare_nodes(const std::map<raft_id, load_report>& loads);
+
+/// Returns the busy partitions with a saturated leader, provided that a split can put idle CPUs to work. Nodes that
+/// share a machine report the same idle time, so none of them has spare capacity when that machine is saturated.
+std::set<partition_id> find_bottlenecks(const std::map<raft_id, load_report>& loads,
+                                        const std::set<raft_id>& overloaded_nodes);
 
 /// The diagnosis may be older or newer than the map, so a size counts only if its generation matches the map's.
 /// `split_bytes` must not be 0.

@@ -80,7 +80,8 @@ std::vector<node_reply> replies() {
           forwarded_reply{ok, one, {}, query_result{ok, bytes{"5"}, log_index{9}, {}, {}, {}}},
           forwarded_reply{ok, one, {}, worker_result{ok, bytes{"sent"}}},
           status_report{ok, three, {}, bytes{"state"}},
-          applied_page{ok, three, {}, {cursor}, bytes{"entries"}, partition_id{4}}};
+          applied_page{ok, three, {}, {cursor}, bytes{"entries"}, partition_id{4}},
+          load_report{ok, two, {}, false, {}, 0, false, true, {2000, 1200, 500}}};
 }
 
 std::vector<map_command> commands() {

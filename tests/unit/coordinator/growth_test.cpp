@@ -89,6 +89,7 @@ struct world : map_story {
     for (const auto* each : living())
       if (is_busy && is_busy(each->range))
         history.busy.insert(each->id);
+    history.bottlenecks = history.busy;
     return plan_growth(map(), from, limit, history);
   }
 
@@ -534,6 +535,63 @@ CAF_TEST(a pause lasts while it is renewed and then expires) {
 
 // -- load -------------------------------------------------------------------------------------------------------------
 
+namespace {
+
+/// Node 1 leads partitions with these rates, and nodes 2 and 3 follow.
+std::map<raft_id, load_report> loads_of(cpu_load leader, cpu_load followers,
+                                        const std::vector<std::uint64_t>& rates = {10'000}) {
+  std::map<raft_id, load_report> loads;
+  auto& report = loads[raft_id{1}];
+  report.cpu = leader;
+  for (auto rate : rates)
+    report.led.push_back({partition_id{report.led.size() + 1}, 60, rate});
+  loads[raft_id{2}].cpu = loads[raft_id{3}].cpu = followers;
+  return loads;
+}
+
+} // namespace
+
+CAF_TEST(a bottleneck needs a saturated leader and idle CPUs) {
+  auto count = [](const std::map<raft_id, load_report>& loads) { return find_bottlenecks(loads, {}).size(); };
+  const cpu_load saturated{2000, 1900, 100}, half_idle{2000, 1000, 1000}, large{16'000, 3000, 13'000};
+  CAF_CHECK_EQUAL(count(loads_of(saturated, half_idle)), 1u);
+  CAF_CHECK_EQUAL(count(loads_of(half_idle, half_idle)), 0u);
+  CAF_CHECK_EQUAL(count(loads_of(saturated, {2000, 1400, 600})), 0u);
+  CAF_CHECK_EQUAL(count(loads_of({2000, 1000, 100}, {2000, 400, 100})), 0u); // one machine for all nodes
+  CAF_CHECK_EQUAL(find_bottlenecks(loads_of({}, {}), {raft_id{1}}).size(), 1u);
+  CAF_CHECK_EQUAL(count(loads_of({}, half_idle)), 0u);
+  CAF_CHECK_EQUAL(count(loads_of(large, large, {30'000, 2000})), 1u);
+  CAF_CHECK_EQUAL(count(loads_of(large, large, {16'000, 16'000})), 0u);
+  auto slow_disks = loads_of(saturated, half_idle);
+  slow_disks[raft_id{2}].reluctant = slow_disks[raft_id{3}].reluctant = true;
+  CAF_CHECK_EQUAL(count(slow_disks), 0u);
+}
+
+CAF_TEST(an overloaded leader with idle CPUs has its partition split) {
+  for (std::uint64_t overloaded : {1, 2}) {
+    led_world x{limit, true};
+    x.findings = {found(finding_code::overloaded, overloaded)};
+    CAF_CHECK(!x.run(11s));
+    for (auto round = 0; round < 2; ++round)
+      x.core.on_loads(loads_of({2000, 400, 1600}, {2000, 200, 1800}));
+    CAF_CHECK_EQUAL(static_cast<bool>(x.run(11s)), overloaded == 1);
+  }
+}
+
+CAF_TEST(each node with idle CPUs allows one split) {
+  const cpu_load saturated{2000, 1900, 100}, idle{2000, 0, 2000};
+  for (auto is_second_idle : {false, true}) {
+    led_world x{limit, true};
+    x.end(x.split(1));
+    auto loads = loads_of(saturated, idle, {5000, 5000});
+    loads[raft_id{2}].cpu = is_second_idle ? idle : saturated;
+    for (auto round = 0; round < 2; ++round)
+      x.core.on_loads(loads);
+    x.end(x.run(11s));
+    CAF_CHECK_EQUAL(static_cast<bool>(x.run(11s)), is_second_idle);
+  }
+}
+
 CAF_TEST(load splits end at two to four partitions per voter and spread the replicas) {
   for (auto [nodes, partitions] : std::map<std::uint64_t, std::size_t>{{1, 1}, {3, 8}, {6, 16}, {12, 32}, {64, 128}}) {
     world x{1, nodes, 3};
@@ -577,7 +635,7 @@ CAF_TEST(merges spare busy partitions and create none that load would split) {
 CAF_TEST(each load split needs two busy rounds in a row) {
   led_world x{limit, true};
   auto round = [&](std::uint64_t rate) {
-    x.core.on_loads({{partition_id{1}, 60, rate}});
+    x.core.on_loads(loads_of({2000, 1900, 100}, {2000, 800, 1200}, {rate}));
     return x.run(11s);
   };
   for (auto i = 0; i < 2; ++i) {

@@ -1,6 +1,8 @@
 /// More nodes give more capacity: splits by load, and the work of the busiest node (tests/bench/scaling.md).
 #define CAF_SUITE durable_scaling
 
+#include "actors/common/node_local.hpp"
+#include "actors/node/cpu_counters.hpp"
 #include "tests/unit/durable/inspected_cluster.hpp"
 
 #include <bit>
@@ -66,6 +68,14 @@ struct tally_cluster : inspected_cluster {
       open.push_back(call_async<tally>(std::string(80, 'x') + std::to_string(i), peek{}));
     for (const auto& each : open)
       must(await(each));
+  }
+
+  /// Gives each node one core. That of `saturated` is never idle, and the others always are.
+  void simulate_cpus(std::size_t saturated) {
+    for (auto number : up())
+      node_local<cpu_source>(&node(number)->home_system(), node(number).id())->read = [=, this] {
+        return number == saturated ? cpu_counters{1000, now(), {}} : cpu_counters{1000, {}, now()};
+      };
   }
 
   /// Returns the highest counts of any node, per update.
@@ -138,6 +148,7 @@ CAF_TEST(a single node grows to six and reads alone split its partition across t
   }
   for (auto round = 0; x.owners().size() < 2; ++round, x.run_for(std::chrono::milliseconds{250})) {
     CAF_REQUIRE_LESS(round, 120);
+    x.simulate_cpus(x.leader_of(kommander::partition_id{1}));
     for (auto i = 0; i < 4; ++i)
       x.read_at_once(256);
   }

@@ -86,7 +86,7 @@ CAF_TEST(a suspicion wakes the quiesced replicas that follow the node or lead) {
 
 CAF_TEST(the load is measured once per second and a stall counts for a minute) {
   stage x;
-  load_meter meter;
+  load_meter meter{std::make_shared<cpu_source>()};
   add_replica(x, system_partition, n1);
   add_replica(x, p, n1);
   add_replica(x, q, n2);
