@@ -9,6 +9,10 @@ namespace {
 /// Cap on a range chunk's target size. The library adds its own data and rejects chunks above `response_bytes_max`.
 constexpr std::size_t part_bytes_max = std::size_t{3} << 19;
 
+/// Rows that a range chunk scans beside writes. Both partitions alternate between a chunk and a batch of entries, and a
+/// row costs them about as much as an entry, so a megabyte of small rows would leave the entries little time.
+constexpr std::size_t part_rows_max = 1024;
+
 /// Memory overhead per row key in the backlog.
 constexpr std::size_t backlog_entry_bytes = 80;
 
@@ -40,12 +44,12 @@ public:
   ///
   /// Sizes cannot reveal a stale row of the right size. Point lookups do: they share no iterator with the scan.
   std::string add_scan(const slot& from, std::string_view first, const std::string& end,
-                       const rocksdb::ReadOptions& options) {
+                       const rocksdb::ReadOptions& options, std::size_t rows_max = SIZE_MAX) {
     auto next = end;
     std::vector<std::string> row_keys;
     std::uint64_t digest = 0;
     auto visit = [&](std::string_view row_key, const row_body& body) {
-      if (!add(row_key, body)) {
+      if (row_keys.size() == rows_max || !add(row_key, body)) {
         next = row_key;
         return false;
       }
@@ -140,7 +144,10 @@ void exports::advance(range_export& state, const export_range& request, const sl
   const auto end = concat_key(state.keys.last + 1);
   // Every chunk advances the scan, so it finishes under any write load.
   chunk_writer scanned{data, budget - std::min(data.size(), budget / 4 * 3), request.steady_time};
-  auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options());
+  // The scan outpaces the changes, or the leader would throttle them. Under the fence, writes wait for it.
+  auto yields = state.has_seen_writes && !request.fenced;
+  auto rows_max = yields ? std::max(part_rows_max, 2 * state.changes_since_part) : SIZE_MAX;
+  auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options(), rows_max);
   if (next_row_key == end)
     require_complete_scan(state.scanned_bytes + scanned.totals.size, state.size);
   std::string part;
@@ -150,6 +157,7 @@ void exports::advance(range_export& state, const export_range& request, const sl
   for (auto sent = state.backlog.begin(); sent != unsent; sent = state.backlog.erase(sent))
     state.backlog_bytes -= sent->size() + backlog_entry_bytes;
   state.next = std::move(next_row_key);
+  state.changes_since_part = 0;
   state.last_cursor = request.cursor;
   state.was_fenced = request.fenced;
   state.last_chunk = {bytes{std::move(part)}, bytes{concat_key(++state.parts)},
@@ -158,8 +166,10 @@ void exports::advance(range_export& state, const export_range& request, const sl
 
 void exports::on_row_changed(std::string_view row_key, std::int64_t delta) {
   for (auto& [session, each] : ranges_) {
+    each.has_seen_writes = true;
     if (!each.keys.contains(key_hash_of(row_key)))
       continue;
+    ++each.changes_since_part;
     each.size += static_cast<std::uint64_t>(delta);
     each.scanned_bytes += row_key < each.next ? static_cast<std::uint64_t>(delta) : 0;
     if (each.backlog_bytes > backlog_bytes_max)

@@ -45,6 +45,8 @@ private:
     bytes last_cursor = {};      ///< Cursor of the last request.
     state_chunk last_chunk = {}; ///< Its response, kept for a retry.
     bool was_fenced = false;
+    bool has_seen_writes = false;       ///< To any row of the partition.
+    std::size_t changes_since_part = 0; ///< Of rows in `keys`.
   };
 
   static void advance(range_export& state, const export_range& request, const slot& from, const export_header& header);

@@ -285,3 +285,25 @@ CAF_TEST(exports of release 0 9 have no totals and are accepted) {
   CAF_CHECK(x.at(two).handle(import_range{moving(), log_index{60}, 0, bytes{data}, true}).ok);
   CAF_CHECK_EQUAL(x.list(two), "a=1 ");
 }
+
+CAF_TEST(a copy takes small steps only beside writes and outpaces them) {
+  direct_store x;
+  auto write = [&x](std::uint32_t key_hash, int count) {
+    script steps;
+    for (auto i = 0; i < count; ++i)
+      steps.push_back(put(std::to_string(i), "x"));
+    x.apply(key_hash, steps);
+  };
+  write(1, 20'000);
+  export_range request{moving({0, 5}), 1, {}, 128 << 10};
+  request.fenced = false;
+  auto next_rows = [&] { return row_storage::unpack(x.move_part(request).data)->rows.size(); };
+  CAF_CHECK_GREATER(next_rows(), 3000u);
+  write(9, 1);
+  CAF_CHECK_EQUAL(next_rows(), 1024u);
+  write(2, 1000);
+  CAF_CHECK_EQUAL(next_rows(), 2000u);
+  CAF_CHECK_EQUAL(next_rows(), 1024u);
+  request.fenced = true;
+  CAF_CHECK_GREATER(next_rows(), 3000u);
+}
