@@ -12,8 +12,9 @@ using executor_actor = cafx::typed<void(local_task)>;
 constexpr int report_attempts_max = 10;
 constexpr millis report_retry_delay{100};
 
-/// Per-host limits on reports. The in-flight limit leaves the host capacity for other tasks.
-constexpr std::size_t inflight_reports_max = 128, queued_reports_max = 65'536;
+/// Per-host limits on reports. The in-flight limit leaves the host capacity for other tasks, but fills its window for
+/// requests, which then slow down. Otherwise they would outrun the reports, and the next host would repeat those effects.
+constexpr std::size_t inflight_reports_max = 512, queued_reports_max = 65'536;
 
 /// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
 constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;

@@ -262,6 +262,24 @@ CAF_TEST(a split does not use up attempts that have long been queued) {
   CAF_CHECK_EQUAL(x.seen(), "a=ok;b=ok;c=ok;d=ok;e=ok;");
 }
 
+CAF_TEST(one round of replication takes as many outcomes as it takes requests) {
+  constexpr std::size_t request_window = 512;
+  billing x{{.timeout = 10min, .concurrency = 1000}};
+  next_action = [](context& here) { here.emit(bill{}); };
+  std::vector<testing::pending_ptr<failure_or<done>>> calls;
+  for (auto i = 0; calls.size() < request_window; ++i)
+    if (auto name = std::to_string(i); x.partition_of<payer>(name) == x.partition_of<payer>("ann"))
+      calls.push_back(x.call_async<payer>(name, act{}));
+  x.wait_until([&] { return x.attempts.size() == request_window; }, "all effects start");
+  auto before = x.entries();
+  x.network->lose([](const raft_message&) { return true; });
+  for (auto& each : x.attempts)
+    each.end(paid);
+  x.run_for(100ms);
+  CAF_CHECK_GREATER_OR_EQUAL(x.entries() - before, request_window);
+  x.network->lose(nullptr);
+}
+
 CAF_TEST(the rejection of a superseded attempt is ignored) {
   billing x;
   x.emit("a");
