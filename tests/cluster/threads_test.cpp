@@ -262,8 +262,12 @@ CAF_TEST(a load survives a restart of a node with its disk) {
   start();
   auto all = run_all([this](caf::scoped_actor& self) {
     self->request(handles->get(0), caf::infinite, wait_for_join{})
-      .receive([](const operation_result& x) { CAF_CHECK(x.code == status::success); },
-               [](const caf::error&) { CAF_ERROR("a join is answered with a status"); });
+      .receive(
+        [](const operation_result& x) {
+          CAF_CHECK_EQUAL(x.code, status::success);
+          CAF_CHECK_EQUAL(x.reason, "");
+        },
+        [](const caf::error&) { CAF_ERROR("a join is answered with a status"); });
     stop_node(0);
     start_node(0);
   });
