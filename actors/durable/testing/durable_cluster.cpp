@@ -322,16 +322,26 @@ void basic_durable_cluster::wait_until_idle(std::chrono::seconds limit) {
 
 // -- nodes ------------------------------------------------------------------------------------------------------------
 
+static std::map<fs::path, std::uintmax_t> file_sizes_in(const fs::path& directory) {
+  std::map<fs::path, std::uintmax_t> sizes;
+  std::error_code ignored; // for a subdirectory, or a file that has just been deleted
+  for (const auto& file : fs::recursive_directory_iterator{directory})
+    sizes[file.path().lexically_relative(directory)] = file.file_size(ignored);
+  return sizes;
+}
+
 void basic_durable_cluster::cut_power(node_number number) {
   if (!is_up(number))
     return;
   auto directory = state_->directory_of(number), saved = state_->root / "saved";
-  // RocksDB's background threads may delete a file during the copy.
+  // RocksDB's background threads may delete a file during the copy, or complete one and add it to the manifest.
   for (auto failed = std::make_error_code(std::errc::interrupted); failed;) {
     fs::remove_all(saved);
     require(fs::exists(directory), "the node has a store");
     fs::copy(directory, saved, fs::copy_options::recursive, failed);
     require(!failed || failed == std::errc::no_such_file_or_directory, failed.message());
+    if (!failed && file_sizes_in(saved) != file_sizes_in(directory))
+      failed = std::make_error_code(std::errc::interrupted);
   }
   crash(number);
   fs::remove_all(directory);
