@@ -94,14 +94,14 @@ kommander_module(store USES common LINK ${kommander_rocksdb}
 kommander_module(kv_node USES common PART_OF kv COLD
   ACTORS kv/spawn_node.cpp)
 kommander_module(durable USES common
-  ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
-         durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
-         durable/asks.cpp durable/effects.cpp durable/effect_executor.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
-         durable/host_context.cpp durable/inbox.cpp durable/pending_tasks.cpp durable/job_runner.cpp
-         durable/history.cpp durable/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
+  ACTORS durable/storage/rows.cpp durable/storage/rules.cpp durable/handler/table.cpp durable/handler/actor_rows.cpp durable/handler/handler_invoker.cpp
+         durable/handler/actor_batch.cpp durable/handler/requests.cpp durable/messaging/outbox.cpp durable/handler/inbox_dedup.cpp durable/handler/timers.cpp
+         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/processor/backlog.cpp durable/processor/cleanup.cpp durable/processor/due_scanner.cpp
+         durable/processor/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
+         durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
-         durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
-         durable/release_gate.cpp durable/tracer.cpp durable/subscriptions.cpp)
+         durable/processor/processor.cpp durable/processor/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
+         durable/release/release_gate.cpp durable/tracer.cpp durable/processor/subscriptions.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
@@ -110,6 +110,6 @@ kommander_module(durable_access USES common
          durable/client/wait_core.cpp durable/spawn_durable.cpp)
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
-         durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)
+         durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
 kommander_module(durable_kit USES durable PART_OF testing COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

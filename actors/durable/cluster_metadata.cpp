@@ -1,6 +1,6 @@
 #include "actors/durable/cluster_metadata.hpp"
 
-#include "actors/durable/messaging.hpp"
+#include "actors/durable/host_calls.hpp"
 
 namespace kommander::durable {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "actors/common/actor_metrics.hpp"
-#include "actors/durable/backlog.hpp"
-#include "actors/durable/release_gate.hpp"
+#include "actors/durable/processor/backlog.hpp"
+#include "actors/durable/release/release_gate.hpp"
 #include "actors/durable/tracer.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/store.hpp"

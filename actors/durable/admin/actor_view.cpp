@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
-#include "actors/durable/actor_rows.hpp"
 #include "actors/durable/admin/json.hpp"
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/handler/actor_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
 

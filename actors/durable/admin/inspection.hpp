@@ -7,8 +7,8 @@
 #include <memory>
 #include <utility>
 
-#include "actors/durable/rows.hpp"
 #include "actors/durable/runtime.hpp"
+#include "actors/durable/storage/rows.hpp"
 
 namespace kommander::durable {
 

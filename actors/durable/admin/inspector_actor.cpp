@@ -4,7 +4,7 @@
 #include "actors/common/redaction.hpp"
 #include "actors/durable/admin/scans.hpp"
 #include "actors/durable/cluster_metadata.hpp"
-#include "actors/durable/messaging.hpp"
+#include "actors/durable/host_calls.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
 

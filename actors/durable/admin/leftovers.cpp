@@ -3,8 +3,8 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
-#include "actors/durable/actor_batch.hpp"
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/handler/actor_batch.hpp"
 
 namespace kommander::durable {
 

@@ -9,7 +9,7 @@
 #include "actors/common/times.hpp"
 #include "actors/durable/bundler.hpp"
 #include "actors/durable/client/wait_core.hpp"
-#include "actors/durable/messaging.hpp"
+#include "actors/durable/host_calls.hpp"
 #include "actors/durable/schema/schema.hpp"
 #include "kommander/detail/caf/relay.hpp"
 #include "kommander/detail/overload_counter.hpp"

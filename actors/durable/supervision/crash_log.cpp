@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "actors/common/log.hpp"
-#include "actors/durable/rows.hpp"
+#include "actors/durable/storage/rows.hpp"
 
 namespace kommander::durable {
 

@@ -2,7 +2,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/durable/cluster_metadata.hpp"
-#include "actors/durable/messaging.hpp"
+#include "actors/durable/host_calls.hpp"
 
 namespace kommander::durable {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/durable/handler_invoker.hpp"
+#include "actors/durable/handler/handler_invoker.hpp"
 
 namespace kommander::testing {
 

@@ -13,8 +13,8 @@
 
 #include "actors/common/entry_line.hpp"
 #include "actors/durable/admin/queries.hpp"
-#include "actors/durable/release_watcher.hpp"
-#include "actors/durable/rows.hpp"
+#include "actors/durable/release/release_watcher.hpp"
+#include "actors/durable/storage/rows.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
 #include "actors/kv/messages.hpp"
 #include "actors/replicated/map_command.hpp"

@@ -4,7 +4,7 @@
 #include "tests/unit/durable/manual_partition.hpp"
 
 #include "actors/durable/admin/queries.hpp"
-#include "actors/durable/job_runner.hpp"
+#include "actors/durable/processor/job_runner.hpp"
 #include "tests/support/text.hpp"
 
 using namespace host_app;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "actors/caf/virtual_time.hpp"
-#include "actors/durable/rows.hpp"
+#include "actors/durable/storage/rows.hpp"
 #include "actors/store/records.hpp"
 #include "kommander/testing/durable.hpp"
 

@@ -3,7 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "actors/durable/host_state.hpp"
+#include "actors/durable/processor/processor.hpp"
 
 namespace host_app {
 

@@ -4,7 +4,7 @@
 #include "tests/unit/durable/inspected_cluster.hpp"
 
 #include "actors/durable/cluster_metadata.hpp"
-#include "actors/durable/release_watcher.hpp"
+#include "actors/durable/release/release_watcher.hpp"
 
 #include <caf/test/unit_test.hpp>
 

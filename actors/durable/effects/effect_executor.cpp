@@ -1,0 +1,364 @@
+#include "actors/durable/effects/effect_executor.hpp"
+
+#include "actors/durable/handler/handler_invoker.hpp"
+#include "actors/durable/host_calls.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+using executor_actor = cafx::typed<void(local_task)>;
+
+constexpr int report_attempts_max = 10;
+constexpr millis report_retry_delay{100};
+
+/// Per-host limits on reports. The in-flight limit leaves the host capacity for other tasks, but fills its window for
+/// requests, which then slow down. Otherwise they would outrun the reports, and the next host would repeat those effects.
+constexpr std::size_t inflight_reports_max = 512, queued_reports_max = 65'536;
+
+/// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
+constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;
+
+/// Revoked attempts leave a queue this often, so that they are given back before a new host counts them as lost.
+constexpr millis revocation_sweep_interval{500};
+
+/// Keeps a few effects that always hang from using up `hung_calls_max`.
+constexpr std::ptrdiff_t hung_calls_per_effect_max = 3;
+
+class effect_executor;
+
+/// The way into the executor, which is safe to use even after the actor system has ended.
+struct executor_port {
+  std::mutex mutex;
+  executor_actor receiver;
+  effect_executor* self = nullptr; ///< Valid only within a task.
+
+  void post(std::function<void()> task, bool is_last = false) {
+    std::scoped_lock lock{mutex};
+    if (receiver)
+      caf::anon_send(receiver, local_task{std::move(task)});
+    if (is_last)
+      receiver = nullptr;
+  }
+};
+
+void run_attempt(const std::function<void()>& start, const detail::effect_callback& on_done) {
+  try {
+    start();
+  } catch (const rejection& error) {
+    on_done(failure{status::rejected, error.what()});
+  } catch (const std::exception& error) {
+    on_done(failure{status::errored, error.what()});
+  } catch (...) {
+    on_done(failure{status::errored, "an exception of an unknown type"});
+  }
+}
+
+class effect_executor final : public executor_actor::base {
+public:
+  effect_executor(caf::actor_config& config, caf::actor_addr node, const application* app,
+                  std::shared_ptr<host_metrics> counters, std::shared_ptr<blocking_pool> threads,
+                  std::shared_ptr<executor_port> port)
+    : executor_actor::base{config},
+      node_{std::move(node)},
+      supervision_{app->supervision},
+      counters_{std::move(counters)},
+      threads_{std::move(threads)},
+      port_{std::move(port)} {
+    port_->self = this;
+    for (const auto& [type, handler] : app->effects)
+      types_[type].handler = std::make_shared<detail::effect_handler>(handler);
+  }
+
+  const char* name() const override {
+    return "kommander.effect_executor";
+  }
+
+  behavior_type make_behavior() override {
+    cafx::use_library_handlers(this);
+    return {[](const local_task& task) { task.run(); }};
+  }
+
+  /// A pending message keeps this object alive, and it must not keep the application's handles.
+  void on_exit() override {
+    types_.clear();
+    reports_.clear();
+  }
+
+  void submit(effect_job job, caf::actor_addr host) {
+    auto& type = types_.at(job.content.effect.type);
+    attempt next{std::move(job), std::move(host)};
+    if (type.waiting_bytes + next.weight() > waiting_effect_bytes_max)
+      return skip_attempt(type, next);
+    type.waiting_bytes += next.weight();
+    type.waiting.push_back(std::move(next));
+    advance(type);
+  }
+
+private:
+  struct attempt {
+    effect_job job;
+    caf::actor_addr host;
+    caf::actor_clock::time_point deadline = {};
+    span_ptr span = {};
+
+    [[nodiscard]] std::size_t weight() const noexcept {
+      return job.content.effect.payload.size() + effect_overhead_bytes;
+    }
+  };
+
+  struct effect_type {
+    std::shared_ptr<const detail::effect_handler> handler;
+    std::deque<attempt> waiting;
+    std::size_t waiting_bytes = 0;
+    std::map<std::uint64_t, attempt> running; ///< By call number, and so by deadline.
+    std::map<std::uint64_t, attempt> hung;    ///< Timed out, but still on their threads.
+    bool has_wakeup = false;
+  };
+
+  struct report_queue {
+    std::size_t inflight = 0;
+    std::deque<effect_result> waiting;
+  };
+
+  void advance(effect_type& type) {
+    for (; !type.waiting.empty() && type.running.size() < type.handler->policy.concurrency; type.waiting.pop_front()) {
+      type.waiting_bytes -= type.waiting.front().weight();
+      start_attempt(type, std::move(type.waiting.front()));
+    }
+    // CAF cannot cancel timers, so all attempts of a type share one.
+    if (!type.running.empty() && !std::exchange(type.has_wakeup, true))
+      delayed_send(this,
+                   std::clamp(std::chrono::ceil<millis>(type.running.begin()->second.deadline - clock().now()),
+                              millis{1}, revocation_sweep_interval),
+                   local_task{[this, &type] { expire_attempts(type); }});
+  }
+
+  /// Returns the log time, unless the job may not start.
+  std::optional<millis> claim(const effect_job& job) const try {
+    auto now = time_of(job.context->now());
+    auto is_held = supervision_->is_exhausted() || supervision_->find_suspension(job.actor, job.content.effect.type);
+    return is_held || job.is_claimed->exchange(true) ? std::nullopt : std::optional{now};
+  } catch (const run_aborted&) { // its host has stopped
+    return std::nullopt;
+  }
+
+  void start_attempt(effect_type& type, attempt next) {
+    auto now = claim(next.job);
+    if (!now)
+      return skip_attempt(type, next);
+    const auto& policy = type.handler->policy;
+    auto content = next.job.content;
+    auto own =
+      std::ranges::count_if(type.hung, [&](const auto& each) { return each.second.job.content.id == content.id; });
+    if (own >= (policy.ordered ? 1 : hung_calls_per_effect_max) || type.hung.size() >= hung_calls_max) {
+      auto& measured = counters_->operations->effects.at(content.effect.type);
+      measured.outcomes[static_cast<std::size_t>(metric_outcome::not_applied)].add(); // it has no latency
+      return report_result(
+        next, failure{status::errored,
+                      "earlier calls have timed out and still hang; give them a timeout, or restart the node"});
+    }
+    if (content.attempts > traced_attempts_max)
+      content.trace.flags &= trace_context::random_flag;
+    if (const auto& tracing = next.job.context->app->tracing)
+      next.span = tracing->begin(content.trace, span_kind::effect, next.job.actor, content.effect.type, *now);
+    effect_info info{content.id, next.job.actor, content.failures, content.sequence, policy.timeout};
+    info.traceparent = content.trace.traceparent();
+    next.deadline = clock().now() + policy.timeout;
+    type.running.emplace(++last_call_, std::move(next));
+    detail::effect_callback on_done = [this, owner = &type, port = port_,
+                                       call = last_call_](const failure_or<bytes>& result) {
+      port->post([this, owner, call, result] { finish_attempt(*owner, call, result); });
+    };
+    if (!type.handler->blocks)
+      return run_attempt([&] { type.handler->start(this, content.effect.payload, info, on_done); }, on_done);
+    auto work = [handler = type.handler, supervision = supervision_, effect = content.effect, info, on_done, now] {
+      supervisor::scope supervised{*supervision, info.actor, effect.type, *now, true};
+      handler->start(nullptr, effect.payload, info, on_done);
+    };
+    if (!threads_->submit({.key = {}, .run = [work, on_done] { run_attempt(work, on_done); }}))
+      on_done(failure{
+        status::errored,
+        "the leader cannot start a thread; lower effect_policy::concurrency, or raise the process's thread limit"});
+  }
+
+  void finish_attempt(effect_type& type, std::uint64_t call, const failure_or<bytes>& result) {
+    if (auto ended = type.running.extract(call)) {
+      auto is_rejected = !result && result.error().code == status::rejected;
+      measure(type, ended.mapped(),
+              result        ? metric_outcome::success
+              : is_rejected ? metric_outcome::rejected
+                            : metric_outcome::failed);
+      report_result(ended.mapped(), result);
+    } else if (auto late = type.hung.extract(call)) {
+      publish_hung(type, late.mapped().job.content.effect.type);
+    }
+    advance(type);
+  }
+
+  void expire_attempts(effect_type& type) {
+    type.has_wakeup = false;
+    std::erase_if(type.waiting, [&](const attempt& each) {
+      if (!*each.job.is_claimed)
+        return false;
+      type.waiting_bytes -= each.weight();
+      skip_attempt(type, each);
+      return true;
+    });
+    while (!type.running.empty() && type.running.begin()->second.deadline <= clock().now()) {
+      auto late = type.running.extract(type.running.begin());
+      measure(type, late.mapped(), metric_outcome::unknown);
+      report_result(late.mapped(),
+                    failure{status::errored, "the attempt has exceeded its timeout of "
+                                               + std::to_string(type.handler->policy.timeout.count()) + " ms"});
+      if (type.handler->blocks)
+        publish_hung(type, type.hung.insert(std::move(late)).position->second.job.content.effect.type);
+    }
+    advance(type);
+  }
+
+  void measure(const effect_type& type, const attempt& ended, metric_outcome result) {
+    auto started_at = ended.deadline - type.handler->policy.timeout;
+    counters_->operations->effects.at(ended.job.content.effect.type).record(result, clock().now() - started_at);
+  }
+
+  void publish_hung(const effect_type& type, const std::string& effect) {
+    counters_->set_hung_calls(
+      effect, {type.hung.size(), type.hung.empty() ? durable_id{} : type.hung.begin()->second.job.actor});
+  }
+
+  /// Giving the attempt back costs an entry, which pays only if attempts are limited.
+  void skip_attempt(const effect_type& type, const attempt& unused) {
+    effect_result report{
+      .row = unused.job.row, .id = unused.job.content.id, .attempt = unused.job.content.attempts, .is_skipped = true};
+    type.handler->policy.attempts != 0 ? queue_report(unused.host, std::move(report))
+                                       : drop_report(unused.host, report);
+  }
+
+  void report_result(attempt& ended, const failure_or<bytes>& result) {
+    auto is_rejected = !result && result.error().code == status::rejected;
+    if (auto span = std::move(ended.span)) {
+      span->outcome = to_string(result ? status::success : is_rejected ? status::rejected : status::errored);
+      ended.job.context->app->tracing->finish(std::move(span));
+    }
+    effect_result report{.row = ended.job.row, .id = ended.job.content.id, .attempt = ended.job.content.attempts};
+    if (is_rejected)
+      report.outcome = {handler_kind::rejected, truncate_reason(result.error().message)};
+    else if (!result)
+      report.last_error = truncate_reason(result.error().message);
+    else if (auto error =
+               check_size("the effect has succeeded, but its result", result->size(), durable_message_bytes_max))
+      report.outcome = {handler_kind::unknown, error->message};
+    else
+      report.outcome.value = *result;
+    queue_report(ended.host, std::move(report));
+  }
+
+  static void drop_report(const caf::actor_addr& host, const effect_result& report) {
+    if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(host))
+      cafx::enqueue(alive, nullptr, caf::make_message(effect_lost{report.row, report.id, report.attempt}), nullptr);
+  }
+
+  void queue_report(const caf::actor_addr& host, effect_result report) {
+    if (auto& queue = reports_[host]; queue.inflight < inflight_reports_max) {
+      ++queue.inflight;
+      send_report(host, report, 1);
+    } else if (queue.waiting.size() < queued_reports_max) {
+      queue.waiting.push_back(std::move(report));
+    } else {
+      drop_report(host, report);
+    }
+  }
+
+  /// Routes by key, because the actor may have another host by now.
+  void send_report(const caf::actor_addr& host, const effect_result& report, int tries) {
+    auto on_done = [=, this](const failure_or<bytes>& response) {
+      if (!response && tries < report_attempts_max)
+        return void(
+          delayed_send(this, report_retry_delay, local_task{[=, this] { send_report(host, report, tries + 1); }}));
+      if (!response)
+        drop_report(host, report);
+      if (auto& queue = reports_.at(host); !queue.waiting.empty()) {
+        send_report(host, queue.waiting.front(), 1);
+        queue.waiting.pop_front();
+      } else if (--queue.inflight == 0) {
+        reports_.erase(host);
+      }
+    };
+    if (auto alive = caf::actor_cast<raft_actor>(node_))
+      call_host(*this, alive, hash_of(parse_name(report.row)->actor), encode(host_task{report}), {}, on_done);
+  }
+
+  caf::actor_addr node_;
+  std::shared_ptr<supervisor> supervision_;
+  std::shared_ptr<host_metrics> counters_;
+  std::shared_ptr<blocking_pool> threads_;
+  std::shared_ptr<executor_port> port_;
+  std::map<std::string, effect_type> types_;
+  std::map<caf::actor_addr, report_queue> reports_; ///< By the host that has submitted the job.
+  std::uint64_t last_call_ = 0;
+};
+
+} // namespace
+
+effect_submitter spawn_effect_executor(const raft_actor& node, const application& app,
+                                       std::shared_ptr<host_metrics> counters, std::shared_ptr<blocking_pool> threads) {
+  auto port = std::make_shared<executor_port>();
+  auto& system = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
+  port->receiver =
+    executor_actor{system.spawn<effect_executor>(node.address(), &app, std::move(counters), std::move(threads), port)};
+  std::shared_ptr<void> lifetime{nullptr, [port](void*) { port->post([port] { port->self->quit(); }, true); }};
+  return [port, lifetime](effect_job job, caf::actor_addr host) {
+    port->post([port, job = std::move(job), host = std::move(host)]() mutable {
+      port->self->submit(std::move(job), std::move(host));
+    });
+  };
+}
+
+namespace {
+
+/// `encoded` is null for an effect without a result.
+failure_or<bytes> encode_effect_result(decltype(detail::handle_message::encoded) encoded,
+                                       cafx::message_content& response) {
+  if (encoded == nullptr)
+    return bytes{};
+  try {
+    if (auto value = encoded(response))
+      return *std::move(value);
+  } catch (const std::exception& error) {
+    return failure{status::errored, error.what()};
+  }
+  return failure{status::errored, "the actor that serves this effect has sent a response of another type"};
+}
+
+} // namespace
+
+} // namespace kommander::durable
+
+/// Each request has an actor of its own, because CAF 0.17 searches an actor's open requests and timeouts linearly.
+void kommander::detail::request_effect(caf::scheduled_actor& executor, const caf::strong_actor_ptr& server,
+                                       caf::message request, std::chrono::milliseconds timeout,
+                                       decltype(handle_message::encoded) encoded, effect_callback on_done) {
+  const failure down{status::errored, "the actor that serves this effect has terminated; restart the node"};
+  if (!server || cafx::has_ended(server))
+    return on_done(down);
+  executor.system().spawn([=, owner = caf::actor_cast<caf::actor>(caf::strong_actor_ptr{executor.ctrl()})](
+                            caf::event_based_actor* self) {
+    cafx::use_library_handlers(self);
+    auto on_response = [=](cafx::message_content* response, const caf::error& error) {
+      if (response != nullptr)
+        on_done(durable::encode_effect_result(encoded, *response));
+      else if (cafx::is_status_error(error))
+        on_done(failure_of(error));
+      else
+        on_done(failure{status::errored,
+                        "the request to the serving actor has failed: " + cafx::describe(self->system(), error)});
+      self->demonitor(owner.address());
+      self->quit();
+    };
+    self->set_down_handler([self](const caf::down_msg&) { self->quit(); }); // an open request must not delay a shutdown
+    self->monitor(owner);
+    send_request(*self, server, request, on_response,
+                 timeout + std::chrono::seconds{1}); // the executor times out first
+  });
+}

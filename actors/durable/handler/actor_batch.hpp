@@ -1,0 +1,157 @@
+/// A batch turns one actor's queued inputs into one write set. It reads the store and runs handlers, but writes
+/// nothing.
+#pragma once
+
+#include "actors/durable/handler/handler_invoker.hpp"
+
+namespace kommander::durable {
+
+/// How long a write set remains valid for appending.
+inline constexpr millis write_set_ttl = std::chrono::seconds{30};
+
+struct inbox_input {
+  push content;
+  bool is_fresh = false; ///< False if the push may be older than a removed receipt.
+};
+
+/// A timer, effect or garbage row that may be due.
+struct due_row {
+  std::string name;
+};
+
+using actor_input =
+  std::variant<request_batch, inbox_input, due_row, effect_result, resolve_request, repair_actor, incident>;
+using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response>;
+
+/// Everything that a batch needs from its host's state, as of its start.
+struct batch_job {
+  durable_id actor;
+  std::vector<std::shared_ptr<const actor_input>> inputs;
+  millis committed_time = {}; ///< The partition has a committed entry at or after this time.
+  std::shared_ptr<const backlog> admission;
+  millis host_started_at = {};
+  std::set<std::string> running_effects; ///< The `due_row` inputs whose attempt is still with the executor.
+  bool follows_fence = false;            ///< True if a fenced batch of this actor may still be running.
+  std::atomic<bool> is_fenced = false;   ///< Set by the host, which then ignores the outcome.
+  mutable std::atomic<bool> has_run_handler = false;
+};
+
+struct batch_outcome {
+  std::vector<input_result> results = {}; ///< One for each handled input, and at least one.
+  std::uint64_t version = 0;              ///< Record version that the batch read.
+  bytes payload = {};                     ///< The encoded write set. Empty if nothing changed.
+  bool needs_read_barrier = false; ///< Results must wait for the commit or, without a write set, for a read barrier.
+  earliest_deadlines deadlines = {};
+  post_commit_actions post_commit = {};
+  bool is_removal = false;                         ///< True if the write set may use the disk reserve.
+  std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
+  bool is_suspended = false;                       ///< Of the actor, after this batch.
+  std::vector<span_ptr> spans = {}; ///< They stay open until the host knows whether the batch has committed.
+};
+
+/// Handles inputs from the front until the write set is large. Throws on a disk error.
+batch_outcome run_batch(const host_context& context, const batch_job& job);
+
+/// Returns what the sender of a message learns from its handler.
+call_outcome outcome_of(const actor_response& result);
+
+/// Implements `run_batch`, with one source file per kind of input.
+class actor_batch {
+public:
+  actor_batch(const host_context& context, actor_rows& rows, const batch_job& job);
+
+  batch_outcome run();
+
+private:
+  /// Maximum number of rows that one input removes as garbage.
+  static constexpr std::size_t erased_rows_max = 1024;
+
+  [[nodiscard]] millis now() const;
+  [[nodiscard]] bool is_full(std::size_t more = 0) const noexcept;
+  actor_response run_handler(history_source source, const packed& message, std::optional<durable_id> sender = {},
+                             const call_outcome& outcome = {}, const backlog* admission = nullptr);
+  span_ptr begin_span(history_source source, const std::string& message, handler_kind kind);
+  void keep_span(span_ptr span, const actor_response& result);
+  void put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline);
+  [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
+  void write_record();
+
+  // requests.cpp
+  input_result handle(const request_batch& batch);
+  [[nodiscard]] bool is_read(const actor_request& request) const;
+  std::vector<actor_response> run_requests(const request_batch& batch);
+  [[nodiscard]] std::uint64_t incarnation_id() const;
+  actor_response reread(const actor_request& request, std::uint64_t incarnation);
+  actor_response try_continuation(actor_response response);
+  actor_response deduplicate_and_run(const actor_request& request);
+  bool is_outbox_full();
+  actor_response admit(const actor_request& request);
+
+  // inbox_dedup.cpp
+  input_result handle(const inbox_input& input);
+  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
+  std::string deliver(const durable_id& sender, const envelope& next);
+  std::string deliver_returned(const durable_id& callee, const envelope& next);
+
+  // asks.cpp
+  std::string serve_ask(const durable_id& asker, const envelope& next);
+  void recheck_asks(const std::string& first = {});
+  void recheck_ask(const std::string& name);
+  /// Runs the outcome's handler. Adds a dead letter if that is missing or fails, or if `incarnation`, which made the call, is
+  /// destroyed. `callee` is unset for an effect. Returns why the outcome must wait, or an empty string.
+  std::string deliver_outcome(const std::optional<durable_id>& callee, const packed& message,
+                              const call_outcome& outcome, std::optional<std::uint64_t> incarnation);
+
+  // timers.cpp
+  input_result handle(const due_row& input);
+  void on_due(const row_name& parts, const std::string& name, const bytes& value);
+  void fire_timer(const std::string& name, timer_row timer);
+
+  // effects.cpp
+  void retry_effect(const std::string& name, effect_row effect);
+  input_result handle(const effect_result& input);
+  [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
+  void deliver_effect(const std::string& name, effect_row effect);
+  void discard_effect(const std::string& name, effect_row effect);
+  bool try_emit_again(const dead_letter& dead);
+
+  // dead_letters.cpp
+  void add_dead_letter(dead_letter content);
+  actor_response retry_dead_letter(const std::string& name, dead_letter dead);
+  input_result handle(const resolve_request& input);
+
+  // history.cpp
+  void record_input(history_source source, const packed& message, const std::optional<durable_id>& sender,
+                    const call_outcome& outcome, const actor_response& result);
+  void append_history(history_entry entry);
+  bool merge_with_last(history_entry& entry) const;
+
+  // repairs.cpp
+  [[nodiscard]] std::optional<std::string> find_suspension(const std::string& handler) const;
+  void suspend(const incident& cause);
+  void resume();
+  void overrule_incidents();
+  input_result handle(const incident& input);
+  input_result handle(const repair_actor& input);
+  failure_or<repair_result> repair(const repair_actor& input);
+  failure_or<repair_result> replace_state(const detail::durable_type& type, const repair_actor& input);
+  failure_or<repair_result> send_as_operator(const detail::durable_type& type, const repair_actor& input);
+  failure_or<repair_result> purge(const repair_actor& input);
+
+  const host_context& context_;
+  const batch_job& job_;
+  millis started_at_ = now();
+  actor_rows& rows_;
+  batch_outcome outcome_;
+  write_set writes_;
+  actor_record record_;
+  handler_invoker handlers_;
+  millis request_deadline_ = millis::max(); ///< Earliest deadline of the request batches in the write set.
+  const repair_actor* repair_ = nullptr;
+  bool is_serving_ask_ = false;
+  bool is_outbox_counted_ = false;
+  std::optional<std::string> last_dead_letter_reason_; ///< Tells a retry that it has failed again.
+  bool is_time_budget_spent_ = false;
+};
+
+} // namespace kommander::durable

@@ -1,0 +1,157 @@
+#include "actors/durable/handler/actor_rows.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace kommander::durable {
+
+namespace {
+
+/// Upper bound on what encoding adds to a change's name and value.
+constexpr std::size_t change_overhead_bytes = 32;
+
+// Limits for one `erase_range_limited` call: the bytes of names it removes, and of values it reads.
+constexpr std::size_t erased_names_bytes_max = std::size_t{64} << 10, erased_values_bytes_max = std::size_t{8} << 20;
+
+std::size_t size_of(const row_change& x) {
+  return x.name.size() + (x.value ? x.value->size() : 0) + change_overhead_bytes;
+}
+
+} // namespace
+
+void throw_corrupt_row(std::string_view name, const failure& error) {
+  throw std::runtime_error{"a row of " + describe_actor(parse_name(name).value_or(row_name{}).actor)
+                           + " is damaged: " + error.message};
+}
+
+template <class Access>
+auto actor_rows::track_disk_error(Access access) const {
+  try {
+    return access();
+  } catch (...) {
+    disk_error_ = std::current_exception();
+    throw;
+  }
+}
+
+void actor_rows::rethrow_disk_error() const {
+  if (disk_error_)
+    std::rethrow_exception(disk_error_);
+}
+
+std::optional<row_change> actor_rows::get(const std::string& name) const {
+  if (auto changed = changes_.find(name); changed != changes_.end())
+    return changed->second.value ? std::optional{changed->second} : std::nullopt;
+  auto found = track_disk_error([&] { return stored_rows_.get(name); });
+  if (!found)
+    return std::nullopt;
+  auto deadline = found->deadline ? std::optional{std::chrono::floor<millis>(*found->deadline)} : std::nullopt;
+  return row_change{std::move(found->name), std::move(found->value), found->listed, deadline};
+}
+
+void actor_rows::scan(const std::string& first, const std::string& end, const visitor& visit) const {
+  auto next = changes_.lower_bound(first);
+  auto keep_going = true;
+  auto visit_changes_before = [&](const std::string& name) {
+    for (; keep_going && next != changes_.end() && next->first < name; ++next)
+      if (const auto& value = next->second.value)
+        keep_going = visit(next->first, *value);
+  };
+  track_disk_error([&] {
+    stored_rows_.scan({.first = first, .end = end}, [&](const row& each) {
+      visit_changes_before(each.name);
+      if (keep_going && (next == changes_.end() || next->first != each.name))
+        keep_going = visit(each.name, each.value);
+      return keep_going;
+    });
+  });
+  visit_changes_before(end);
+}
+
+void actor_rows::scan_outbox(const durable_id& receiver, std::uint64_t first, const visitor& visit) const {
+  scan(envelope_row_name(receiver, first), envelope_row_name(receiver, std::numeric_limits<std::uint64_t>::max()),
+       visit);
+}
+
+bool actor_rows::has_envelope(const durable_id& receiver, const message_position& position) const {
+  auto found = load<envelope>(envelope_row_name(receiver, position.number));
+  return found && (position.id == 0 || found->position == position);
+}
+
+void actor_rows::scan(row_kind kind, const visitor& visit) const {
+  auto first = name(kind), end = first;
+  end.back() = '\1';
+  scan(first, end, visit);
+}
+
+void actor_rows::change(row_change next) {
+  auto [it, is_new] = changes_.try_emplace(next.name);
+  undo_.try_emplace(next.name, is_new ? std::nullopt : std::optional{it->second});
+  changed_bytes_ += size_of(next) - (is_new ? 0 : size_of(it->second));
+  it->second = std::move(next);
+}
+
+std::optional<std::string> actor_rows::erase_range_limited(const std::string& first, const std::string& end,
+                                                           std::size_t limit) {
+  std::vector<std::string> names;
+  std::optional<std::string> rest;
+  std::size_t names_size = 0, values_size = 0;
+  scan(first, end, [&](const std::string& name, const bytes& value) {
+    if (names.size() == limit || names_size > erased_names_bytes_max || values_size > erased_values_bytes_max)
+      rest = name;
+    else
+      names.push_back(name);
+    names_size += name.size();
+    values_size += value.size();
+    return !rest;
+  });
+  for (auto& each : names)
+    erase(std::move(each));
+  return rest;
+}
+
+bool actor_rows::frees_space(bool state_has_shrunk) const {
+  // Every request needs a receipt, which soon expires, and a garbage row stands for rows about to be removed.
+  // The history is bounded, and must not keep a handler from freeing space.
+  auto is_counted = [](const row_change& x) {
+    auto kind = static_cast<row_kind>(x.name.front());
+    return kind != row_kind::history
+           && (!x.value || (kind != row_kind::receipt && kind != row_kind::inbox && kind != row_kind::garbage));
+  };
+  if (!state_has_shrunk
+      && std::ranges::none_of(changes_, [&](const auto& x) { return !x.second.value && is_counted(x.second); }))
+    return false;
+  std::size_t freed = 0, needed = change_overhead_bytes; // a number with fewer digits is not a removal
+  for (const auto& [name, each] : changes_)
+    needed += each.value && is_counted(each) ? size_of(each) : 0;
+  for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next)
+    if (auto old =
+          is_counted(next->second) ? track_disk_error([&] { return stored_rows_.get(next->first); }) : std::nullopt)
+      freed += size_of({old->name, old->value});
+  return freed >= needed;
+}
+
+void actor_rows::set_savepoint() {
+  undo_.clear();
+  savepoint_size_ = changed_bytes_;
+}
+
+void actor_rows::rollback() {
+  for (auto& [name, before] : std::exchange(undo_, {})) {
+    if (before)
+      changes_[name] = std::move(*before);
+    else
+      changes_.erase(name);
+  }
+  changed_bytes_ = savepoint_size_;
+}
+
+std::vector<row_change> actor_rows::take_changes() {
+  std::vector<row_change> all;
+  all.reserve(changes_.size());
+  for (auto& each : std::exchange(changes_, {}))
+    all.push_back(std::move(each.second));
+  return all;
+}
+
+} // namespace kommander::durable

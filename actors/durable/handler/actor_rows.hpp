@@ -1,0 +1,123 @@
+/// One actor's rows during a batch: the stored rows overlaid with pending changes, which a handler can roll back.
+#pragma once
+
+#include <exception>
+#include <functional>
+#include <map>
+
+#include "actors/durable/storage/rows.hpp"
+#include "kommander/store.hpp"
+
+namespace kommander::durable {
+
+inline millis time_of(const hlc_timestamp& x) noexcept {
+  return millis{static_cast<millis::rep>(x.milliseconds())};
+}
+
+/// Throws the error for an internal row that does not decode.
+[[noreturn]] void throw_corrupt_row(std::string_view name, const failure& error);
+
+template <class T>
+T decode_row(std::string_view name, const bytes& value) {
+  auto found = decode<T>(unpack_guarded(value).content);
+  if (!found)
+    throw_corrupt_row(name, found.error());
+  return std::move(found).value();
+}
+
+/// Every function throws on a disk error. `rethrow_disk_error` throws that error again later.
+class actor_rows {
+public:
+  /// Returns false to stop the scan. Must not change rows.
+  using visitor = std::function<bool(const std::string& name, const bytes& value)>;
+
+  actor_rows(const key_rows& stored, durable_id actor) : stored_rows_{stored}, actor_{std::move(actor)} {}
+
+  [[nodiscard]] const durable_id& actor() const noexcept {
+    return actor_;
+  }
+
+  [[nodiscard]] std::string name(row_kind kind, std::string_view suffix = {}) const {
+    return name_of(kind, actor_, suffix);
+  }
+
+  [[nodiscard]] std::string channel_row_name(const durable_id& receiver) const {
+    return name(row_kind::channel, encode_id(receiver));
+  }
+
+  [[nodiscard]] std::string envelope_row_name(const durable_id& receiver, std::uint64_t number) const {
+    return name(row_kind::outbox, encode_id(receiver) + encode_number(number));
+  }
+
+  [[nodiscard]] std::string ask_row_name(std::uint64_t incarnation, std::uint64_t number) const {
+    return name(row_kind::ask, encode_number(incarnation) + encode_number(number));
+  }
+
+  /// If the row exists, the result has a value.
+  [[nodiscard]] std::optional<row_change> get(const std::string& name) const;
+
+  template <class T>
+  [[nodiscard]] std::optional<T> load(const std::string& name) const {
+    auto found = get(name);
+    return found ? std::optional{decode_row<T>(name, *found->value)} : std::nullopt;
+  }
+
+  /// Scans the names in [`first`, `end`).
+  void scan(const std::string& first, const std::string& end, const visitor& visit) const;
+
+  /// Scans the messages for `receiver`, starting at number `first`.
+  void scan_outbox(const durable_id& receiver, std::uint64_t first, const visitor& visit) const;
+
+  [[nodiscard]] bool has_envelope(const durable_id& receiver, const message_position& position) const;
+
+  void scan(row_kind kind, const visitor& visit) const;
+
+  void change(row_change next);
+
+  /// Writes a row that is due after `deadline`.
+  void put(std::string name, bytes value, millis deadline, bool listed = false) {
+    change({std::move(name), std::move(value), listed, deadline});
+  }
+
+  void erase(std::string name) {
+    change({std::move(name)});
+  }
+
+  /// Removes up to `limit` rows in [`first`, `end`). Returns the first remaining name.
+  std::optional<std::string> erase_range_limited(const std::string& first, const std::string& end, std::size_t limit);
+
+  /// Marks the point to which `rollback` returns.
+  void set_savepoint();
+  void rollback();
+
+  /// Size in bytes of all changes, and of those since the savepoint.
+  [[nodiscard]] std::size_t size() const noexcept {
+    return changed_bytes_;
+  }
+
+  [[nodiscard]] std::size_t size_since_savepoint() const noexcept {
+    return changed_bytes_ - std::min(changed_bytes_, savepoint_size_);
+  }
+
+  /// True if the changes shrink the stored rows. Reads the store only if a row is erased or `state_has_shrunk`.
+  [[nodiscard]] bool frees_space(bool state_has_shrunk) const;
+
+  /// Rethrows an earlier disk error, since a handler may have swallowed it.
+  void rethrow_disk_error() const;
+
+  std::vector<row_change> take_changes();
+
+private:
+  template <class Access>
+  auto track_disk_error(Access access) const;
+
+  const key_rows& stored_rows_;
+  durable_id actor_;
+  std::map<std::string, row_change> changes_;
+  std::map<std::string, std::optional<row_change>> undo_; ///< Entries of `changes_` at the savepoint.
+  std::size_t changed_bytes_ = 0;
+  std::size_t savepoint_size_ = 0;
+  mutable std::exception_ptr disk_error_;
+};
+
+} // namespace kommander::durable

@@ -1,0 +1,93 @@
+// Stores dead letters, and handles an operator's request to retry or discard one, or any other problem.
+#include "actors/durable/admin/inspection.hpp"
+#include "actors/durable/handler/actor_batch.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+std::string describe_problem_row(const row_name& row, const bytes& value) {
+  switch (row.kind) {
+    case row_kind::channel: return "a message to " + describe_actor(row.peer());
+    case row_kind::effect: { // the operator needs its id to rule out that an attempt has succeeded
+      auto effect = decode<effect_row>(value);
+      return effect ? "the effect " + effect->effect.type + " with the id " + effect->id : "an effect";
+    }
+    case row_kind::timer: return "a timer";
+    default: return "a dead letter";
+  }
+}
+
+} // namespace
+
+/// The row name includes the time, because an actor's numbering may restart.
+void actor_batch::add_dead_letter(dead_letter content) {
+  content.time = now();
+  content.trace = handlers_.trace();
+  auto rest = encode_number(static_cast<std::uint64_t>(content.time.count())) + encode_number(++record_.last_number);
+  rows_.change({rows_.name(row_kind::dead_letter, rest), encode(content), true});
+  last_dead_letter_reason_ = std::move(content.reason);
+}
+
+actor_response actor_batch::retry_dead_letter(const std::string& name, dead_letter dead) {
+  trace_scope traced{handlers_.trace(), dead.trace};
+  if (try_emit_again(dead))
+    return rows_.erase(name), actor_response{};
+  last_dead_letter_reason_.reset();
+  if (!dead.outcome) {
+    post(dead.receiver, std::move(dead.message));
+  } else if (dead.incarnation != record_.incarnation) {
+    return {status::invalid_argument, bytes{describe_actor(rows_.actor())
+                                            + " was destroyed after it made this call, so nobody awaits the outcome; "
+                                              "reconcile it, and delete the dead letter"}};
+  } else if (auto blocker = deliver_outcome(dead.is_effect ? std::nullopt : std::optional{dead.receiver}, dead.message,
+                                            *dead.outcome, dead.incarnation);
+             !blocker.empty()) {
+    return {find_suspension(dead.message.type) ? status::suspended : status::unknown_fields, bytes{blocker}};
+  }
+  rows_.erase(name);
+  if (last_dead_letter_reason_)
+    return {status::handler_failed,
+            bytes{"it has failed again, and is now a dead letter with a new id: " + *last_dead_letter_reason_}};
+  return {};
+}
+
+input_result actor_batch::handle(const resolve_request& input) {
+  const auto& [name, discard, fingerprint] = input;
+  auto parts = *parse_name(name);
+  auto stored = rows_.get(name);
+  auto subject = stored; // for a channel, its oldest message
+  if (stored && parts.kind == row_kind::channel)
+    rows_.scan_outbox(parts.peer(), decode_row<channel_row>(name, *stored->value).first,
+                      [&](const std::string& oldest, const bytes& value) {
+                        return subject = row_change{oldest, value}, false;
+                      });
+  outcome_.needs_read_barrier = true;
+  if (!stored || !stored->listed || parts.kind == row_kind::record
+      || fingerprint_of(parts.kind, *subject->value) != fingerprint)
+    return actor_response{
+      status::not_found,
+      bytes{describe_actor(rows_.actor()) + " does not have this problem any longer; list the problems again"}};
+  if (parts.kind == row_kind::suspension && discard)
+    return actor_response{status::invalid_argument, bytes{"a suspension cannot be deleted; resume the actor instead"}};
+  if (discard)
+    append_history(
+      {.source = history_source::event, .message = "discard", .reason = describe_problem_row(parts, *stored->value)});
+  if (parts.kind == row_kind::suspension) {
+    resume();
+  } else if (parts.kind == row_kind::channel && discard) {
+    rows_.erase(subject->name);
+    rows_.put(name, encode(channel_row{}), now());
+  } else if (parts.kind == row_kind::effect && discard) {
+    discard_effect(name, decode_row<effect_row>(name, *stored->value));
+  } else if (discard) {
+    rows_.erase(name);
+  } else if (parts.kind == row_kind::dead_letter) {
+    return retry_dead_letter(name, decode_row<dead_letter>(name, *stored->value));
+  } else {
+    rows_.put(name, *stored->value, now(), true);
+  }
+  return actor_response{};
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,159 @@
+/// Runs one actor's handlers. Each run is atomic: it makes all of its row and record changes, or none.
+#pragma once
+
+#include <atomic>
+#include <set>
+#include <thread>
+
+#include "actors/durable/processor/host_context.hpp"
+
+namespace kommander::durable {
+
+/// Work that the host starts once a batch's write set is committed. A row deadline retries each item.
+struct post_commit_actions {
+  std::set<durable_id> receivers = {};            ///< Actors with messages waiting.
+  std::map<std::string, effect_row> effects = {}; ///< By row name. One with an outcome must no longer start.
+};
+
+/// Truncates to 1,024 bytes.
+std::string truncate_reason(std::string reason);
+
+/// False if the handler has been rolled back, or has not run.
+inline bool is_applied(const actor_response& x) noexcept {
+  return x.code == status::success || x.code == status::accepted;
+}
+
+/// True if the input must wait for another release or a resumption.
+inline bool is_blocked(const actor_response& x) noexcept {
+  return x.code == status::unknown_fields || x.code == status::suspended;
+}
+
+/// True if the outcome handler takes this very struct, rather than another with its name, and this result or none.
+bool takes_outcome(const detail::durable_handler* handler, detail::shape_source message, const std::type_info& result);
+
+class handler_invoker final : private detail::invocation {
+public:
+  handler_invoker(const host_context& context, actor_rows& rows, actor_record& record, post_commit_actions& post_commit)
+    : context_{context},
+      rows_{rows},
+      record_{record},
+      post_commit_{post_commit} {}
+
+  /// Runs the handler for `message` or its `outcome`. A handler that waits returns `not_yet` or `accepted`. Returns
+  /// `unknown_fields` if this release does not know the type, the message or part of the data. Throws on a disk error.
+  /// A handler that adds to a congested part of `admission` is rolled back, with `proposal_queue_full`.
+  actor_response run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
+                     const backlog* admission);
+
+  /// Destroys the object under supervision, because a handler's damage may show only in its destructor.
+  void unload();
+
+  /// Replaces the encoded state. Without one, it destroys the actor.
+  void set_state(std::optional<bytes> state);
+
+  /// Decodes the state, with tables that read through this invoker.
+  std::unique_ptr<detail::durable_object> load(const detail::durable_type& type) {
+    return type.load(record_.state, *this);
+  }
+
+  /// Returns the trace of the current input, which new messages, timers and effects inherit. Set it with a `trace_scope`.
+  trace_context& trace() noexcept {
+    return trace_;
+  }
+
+  /// Puts a message into the outbox.
+  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
+
+  /// `is_relative` protects the remaining time against a correction of the log clock.
+  void put_timer(std::string row, const timer_row& timer, bool is_relative);
+
+  // history.cpp
+  /// 0 if the actor's type keeps no history.
+  [[nodiscard]] std::size_t history_size() const noexcept {
+    return history_size_;
+  }
+
+  /// Returns those of the last run, if the type keeps a history.
+  [[nodiscard]] const history_outputs& outputs() const noexcept {
+    return outputs_;
+  }
+
+  void record_output(output_kind kind, const std::string& message, const durable_id* receiver = nullptr);
+
+  /// Removes all but the newest `kept` entries.
+  void trim_history(std::uint64_t kept);
+
+  // effects.cpp
+  /// Stores a new effect, and dispatches it unless it must wait for its predecessor.
+  void add_effect(effect_row effect, post_commit_actions& actions);
+  /// Records the next attempt, which starts after the commit.
+  void dispatch_effect(const std::string& row, effect_row effect, post_commit_actions& actions);
+  /// Stores the effect's one outcome, frees its name, and makes it due for delivery.
+  void settle_effect(const std::string& row, effect_row& effect, call_outcome outcome, post_commit_actions& actions);
+  /// Also dispatches the successor of an ordered effect.
+  void remove_effect(const std::string& row, effect_row effect);
+
+private:
+  [[nodiscard]] const durable_id& self() const noexcept override {
+    return rows_.actor();
+  }
+
+  [[nodiscard]] const std::optional<durable_id>& sender() const noexcept override {
+    return sender_;
+  }
+
+  millis now() override;
+  void send(durable_id to, packed message) override;
+  void ask(durable_id to, packed message) override;
+  void reply(packed message, const std::type_info& identity) override;
+  void set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
+                 const std::type_info& identity) override;
+  void cancel(std::string_view name) override;
+  void emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) override;
+  void destroy() override;
+  std::uint64_t new_table() override;
+  void drop_table(std::uint64_t table) override;
+  std::optional<bytes> get_row(std::uint64_t table, std::string_view key) override;
+  detail::table_rows list_rows(std::uint64_t table, std::string_view first, std::size_t limit) override;
+  void set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) override;
+  void record_decode_error(const failure& error) override;
+
+  actor_response invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
+                                const bytes& payload, const call_outcome& outcome);
+  actor_response handler_failure(const detail::durable_handler& handler, status code, const std::string& text);
+  void validate_and_post(durable_id to, packed message, std::uint64_t ask);
+  void check_backlog(due_queue queue, const durable_id& target);
+  void erase_lazily(const std::string& first, const std::string& end);
+  void require_capacity(std::size_t extra_bytes);
+  void require_alive(const char* function) const;
+  trace_context pass_trace();
+  void check_thread();
+  [[nodiscard]] std::string table_row_name(std::uint64_t table, std::string_view key = {}) const;
+  [[nodiscard]] std::string timer_row_name(std::string_view name) const;
+  [[nodiscard]] std::string effect_name_row(std::uint64_t incarnation, std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
+  void release_name(effect_row& effect);
+
+  const host_context& context_;
+  actor_rows& rows_;
+  actor_record& record_;
+  post_commit_actions& post_commit_;
+  std::unique_ptr<detail::durable_object> object_; ///< Null until loaded, and after a failed run.
+  const std::thread::id thread_ = std::this_thread::get_id();
+  const std::size_t history_size_ = context_.app->history_size(rows_.actor().type);
+  trace_context trace_;
+  // State of the current run:
+  std::size_t traced_outputs_ = 0;
+  history_outputs outputs_;
+  std::string message_type_;
+  std::atomic<bool> has_left_thread_ = false;
+  std::optional<durable_id> sender_;
+  std::optional<failure> decode_error_;
+  const backlog* admission_ = nullptr;
+  std::optional<std::string> congestion_;
+  post_commit_actions staged_post_commit_;
+  bool is_destroyed_ = false;
+  bool has_thrown_ = false;
+};
+
+} // namespace kommander::durable

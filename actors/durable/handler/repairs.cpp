@@ -1,0 +1,177 @@
+// Suspensions and an operator's repairs. Each has a batch of its own, ahead of the actor's queue.
+#include "actors/durable/admin/json.hpp"
+#include "actors/durable/admin/queries.hpp"
+#include "actors/durable/handler/actor_batch.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// A node that crashed before a repair and stays down for longer suspends the actor once more.
+constexpr millis repair_retention = std::chrono::days{7};
+
+constexpr std::size_t purged_content_bytes_max = std::size_t{64} << 10;
+
+} // namespace
+
+std::optional<std::string> actor_batch::find_suspension(const std::string& handler) const {
+  if (repair_ != nullptr && repair_->force)
+    return std::nullopt;
+  return record_.is_suspended ? context_.find_suspension(rows_, handler)
+                              : context_.app->supervision->find_suspension(rows_.actor(), handler);
+}
+
+/// The deadline never triggers anything. It puts the row into an index from which the audit reads it.
+void actor_batch::suspend(const incident& cause) {
+  auto name = rows_.name(row_kind::suspension);
+  if (auto earlier = rows_.load<incident>(name); !earlier || (earlier->handler.empty() && !cause.handler.empty())) {
+    rows_.put(name, encode(cause), now(), true);
+    append_history({.source = history_source::event, .message = "suspend", .reason = cause.reason});
+  }
+  record_.is_suspended = true;
+  outcome_.is_removal = true; // a flood must be stoppable after it has filled the disk
+}
+
+void actor_batch::resume() {
+  if (std::exchange(record_.is_suspended, false))
+    append_history({.source = history_source::event, .message = "resume"});
+  rows_.erase(rows_.name(row_kind::suspension));
+  overrule_incidents();
+  outcome_.deadlines = earliest_deadlines::after_resume();
+  outcome_.is_removal = job_.inputs.size() == 1;
+}
+
+void actor_batch::overrule_incidents() {
+  rows_.put(rows_.name(row_kind::repair), encode(now()), now() + repair_retention);
+}
+
+input_result actor_batch::handle(const incident& input) {
+  outcome_.needs_read_barrier = true;
+  if (rows_.load<millis>(rows_.name(row_kind::repair)) > input.time)
+    return actor_response{status::not_found};
+  suspend(input);
+  return actor_response{};
+}
+
+input_result actor_batch::handle(const repair_actor& input) {
+  outcome_.needs_read_barrier = true;
+  repair_ = &input;
+  auto result = repair(input);
+  return result ? actor_response::of(encode(*result)) : actor_response::of(result.error());
+}
+
+failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
+  const auto* type = context_.app->find(input.actor.type);
+  auto needs_code =
+    input.kind == repair_kind::set || input.kind == repair_kind::send || input.kind == repair_kind::destroy;
+  if (type == nullptr && (needs_code || record_.version == 0))
+    return unknown_type_error(input.actor.type, type_names(*context_.app));
+  if (input.kind == repair_kind::resume && record_.version == 0)
+    return failure{status::not_found,
+                   describe_actor(input.actor) + " has neither a state nor a suspension; check its name"};
+  switch (input.kind) {
+    case repair_kind::suspend: return suspend({input.actor, {}, now(), operator_reason(input.reason)}), repair_result{};
+    case repair_kind::resume: return resume(), repair_result{};
+    case repair_kind::set:
+    case repair_kind::destroy: return replace_state(*type, input);
+    case repair_kind::send: return send_as_operator(*type, input);
+    case repair_kind::purge: return purge(input);
+  }
+  return invalid_argument("the leader does not know the repair kind " + std::to_string(static_cast<int>(input.kind))
+                          + "; upgrade it");
+}
+
+failure_or<repair_result> actor_batch::replace_state(const detail::durable_type& type, const repair_actor& input) {
+  auto is_set = input.kind == repair_kind::set;
+  auto version = record_.state ? record_.state_version : 0;
+  if (is_set && !input.version)
+    return invalid_argument("set needs the expected version of the state; show the actor to get it");
+  if (input.version.value_or(version) != version)
+    return failure{status::version_conflict, describe_actor(input.actor) + " does not have the version "
+                                               + std::to_string(*input.version)
+                                               + "; show it again, and suspend it if it keeps changing"};
+  if (!is_set && !record_.state && record_.waiting_asks == 0)
+    return failure{status::not_found, describe_actor(input.actor) + " has no state to destroy; check its name"};
+  // A corrupt state may be destroyed, but not one with data that only a newer release can show.
+  auto state = patch_state(type, record_.state, is_set ? input.content : "{}");
+  if (!state && (is_set || state.error().code == status::unknown_fields))
+    return state.error();
+  handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
+  append_history({.source = history_source::event, .message = "set", .reason = input.content});
+  recheck_asks();
+  if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor
+    overrule_incidents();
+  return repair_result{};
+}
+
+failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_type& type, const repair_actor& input) {
+  const auto* handler = type.find(input.message);
+  if (handler == nullptr)
+    return invalid_argument("the type " + type.name + " does not take the message \"" + truncate_reason(input.message)
+                            + "\"; name one from its KOMMANDER_DURABLE");
+  if (auto error = check_name("the idempotency key", input.key))
+    return *error;
+  auto payload =
+    encode_from_json(handler->message_shape, input.content.empty() ? "{}" : input.content, durable_message_bytes_max);
+  if (!payload)
+    return payload.error();
+  auto first = deduplicate_and_run({{handler->message, *payload}, input.key});
+  auto response = try_continuation(first);
+  if (first.code == status::accepted && response.code == status::rejected) // the operator must not send it again
+    return failure{status::accepted,
+                   "the message is applied, but its workflow has failed: " + std::string{response.payload.view()}};
+  if (response.code == status::accepted)
+    return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send the "
+                                     "workflow's read to get the result"};
+  if (response.code == status::not_yet)
+    return failure{status::not_yet, "the read has no result yet, and a repair does not wait; send it again later"};
+  if (response.code != status::success)
+    return failure{response.code, std::string{response.payload.view()}
+                                    + (response.code == status::suspended ? "; resume it, or force the message" : "")};
+  auto json = json_of_shape(handler->response_shape, response.payload);
+  if (!json)
+    return failure{status::result_lost,
+                   "the message was handled, but its response cannot be shown: " + json.error().message};
+  return repair_result{*json};
+}
+
+/// Removes a prefix of each channel, as acknowledgements do, so the receivers' receipts stay valid.
+failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
+  if (input.limit == 0 || input.limit > inspection_page_max)
+    return invalid_argument("the limit is " + std::to_string(input.limit) + ", but one purge discards 1 to "
+                            + std::to_string(inspection_page_max) + " messages; repeat it for more");
+  if (auto error = input.receiver ? check_id(*input.receiver) : std::nullopt)
+    return *error;
+  repair_result result;
+  std::vector<std::string> names;
+  std::size_t size = 0;
+  auto collect = [&](const std::string& name, const bytes& value) {
+    if (result.has_more = names.size() == input.limit || size >= inspection_page_bytes; result.has_more)
+      return false;
+    auto sent = decode_row<envelope>(name, value);
+    const auto& message = sent.message;
+    auto kind = sent.effective_outcome().kind;
+    auto receiver = parse_name(names.emplace_back(name))->peer();
+    const auto* handler =
+      context_.app->find_handler(kind != handler_kind::message ? input.actor : receiver, message.type);
+    auto json = handler != nullptr ? json_of_shape(handler->message_shape, message.payload) : failure{};
+    result.purged.push_back(
+      {receiver, describe_input(message.type, kind), json && json->size() <= purged_content_bytes_max ? *json : ""});
+    size += name.size() + value.size() + result.purged.back().content.size();
+    return true;
+  };
+  input.receiver ? rows_.scan_outbox(*input.receiver, 0, collect) : rows_.scan(row_kind::outbox, collect);
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    rows_.erase(names[i]);
+    if (auto channel = rows_.channel_row_name(result.purged[i].receiver); rows_.get(channel))
+      rows_.put(channel, encode(channel_row{}), now());
+  }
+  if (!names.empty())
+    append_history({.source = history_source::event,
+                    .message = "purge",
+                    .reason = "outgoing messages: " + std::to_string(names.size())});
+  outcome_.is_removal = true;
+  return result;
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,135 @@
+// Runs client requests, and deduplicates them by request receipt and idempotency key.
+#include <algorithm>
+
+#include "actors/durable/handler/actor_batch.hpp"
+#include "actors/durable/schema/trim.hpp"
+
+namespace kommander::durable {
+
+input_result actor_batch::handle(const request_batch& batch) {
+  if (batch.subscription) { // a receipt would replay responses that are older than the subscription
+    outcome_.needs_read_barrier = true;
+    return request_batch_result{request_batch_status::handled, now(), run_requests(batch)};
+  }
+  auto name = rows_.name(row_kind::receipt, encode_number(batch.client_id));
+  auto stored = rows_.get(name);
+  auto receipt = stored ? decode_row<request_receipt>(name, *stored->value) : request_receipt{};
+  auto time = now(); // after the read: if a cleanup has just removed the receipt, its deadline has passed
+  if (stored && batch.number == receipt.number)
+    return request_batch_result{request_batch_status::handled, time, std::move(receipt.responses)};
+  if (stored && batch.number < receipt.number)
+    return request_batch_result{
+      request_batch_status::failed, time, {}, {status::errored, bytes{"a later batch has overtaken this one"}}};
+  if (time > batch.deadline || batch.deadline > time + deadline_lead_max)
+    return request_batch_result{request_batch_status::bad_deadline, time};
+  auto size_before = rows_.size();
+  request_batch_result result{request_batch_status::handled, time, run_requests(batch)};
+  outcome_.needs_read_barrier = true;
+  // Our clock proves nothing about a batch with an unknown outcome, because the next leader's may be behind.
+  auto is_settled = batch.unknown_until == millis{0} || job_.committed_time > batch.unknown_until;
+  // Check all requests, not only the handled ones: a delayed duplicate of the batch might reach the others.
+  if (is_settled && rows_.size() == size_before
+      && std::ranges::all_of(batch.requests, [&](auto& x) { return is_read({x.message}); }))
+    return result;
+  request_deadline_ = std::min(request_deadline_, batch.deadline);
+  auto until = std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
+  auto value = context_.with_expiry_guard(encode(request_receipt{batch.number, until, result.responses}), until - time);
+  put_receipt(std::move(name), std::move(value), stored, until);
+  return result;
+}
+
+bool actor_batch::is_read(const actor_request& request) const {
+  const auto* handler = context_.app->find_handler(rows_.actor(), request.message.type);
+  return handler != nullptr && handler->is_read && !request.key;
+}
+
+std::vector<actor_response> actor_batch::run_requests(const request_batch& batch) {
+  std::vector<actor_response> responses;
+  for (std::size_t size = 0; responses.size() < batch.requests.size() && !is_full(size);) {
+    const auto& next = batch.requests[responses.size()];
+    responses.push_back(batch.subscription ? reread(next, batch.subscription->incarnation)
+                                           : try_continuation(deduplicate_and_run(next)));
+    if (responses.back().code == status::unknown_fields)
+      context_.counters->record_unknown_request(context_.partition, std::string{responses.back().payload.view()});
+    size += responses.back().payload.size() + 8;
+  }
+  return responses;
+}
+
+/// The count restarts when a record expires, so this includes a time that is fixed at the record's creation.
+std::uint64_t actor_batch::incarnation_id() const {
+  return hash64(encode(std::pair{record_.keep_until, record_.incarnation}).view()) | 1;
+}
+
+actor_response actor_batch::reread(const actor_request& request, std::uint64_t incarnation) {
+  if (incarnation != 0 && incarnation != incarnation_id())
+    return {status::not_found, bytes{describe_actor(rows_.actor()) + " has been destroyed"}};
+  if (!is_read({request.message}))
+    return {status::unknown_fields,
+            bytes{truncate_reason(request.message.type) + " is not a read of " + rows_.actor().type
+                  + " on the leader; start a release with a const handler for it"}};
+  return deduplicate_and_run(request);
+}
+
+/// A workflow that has already ended yields its result even to a caller that does not wait.
+actor_response actor_batch::try_continuation(actor_response response) {
+  if (response.code != status::accepted)
+    return response;
+  auto rest = decode<continuation>(response.payload);
+  auto result = rest ? reread({rest->read}, rest->incarnation) : response;
+  return result.code == status::success || result.code == status::rejected ? result : response;
+}
+
+actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
+  auto run_once = [&] {
+    auto response = admit(request);
+    if (response.code == status::accepted)
+      response.payload = encode(continuation{decode<packed>(response.payload).value(), incarnation_id()});
+    return response;
+  };
+  if (!request.key)
+    return run_once();
+  auto name = rows_.name(row_kind::key, *request.key);
+  const auto* handler = context_.app->find_handler(rows_.actor(), request.message.type);
+  if (auto previous = rows_.load<idempotency_row>(name)) {
+    if (matches_digest(handler, request.message, previous->digest))
+      return std::move(previous->first);
+    return {status::key_conflict,
+            bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
+                  + " belongs to another message, which may have been applied. Do not retry this request: use the key "
+                    "only with exactly that message, and a new key only for a new request"}};
+  }
+  auto result = run_once();
+  if (is_applied(result) || result.code == status::rejected || result.code == status::handler_failed)
+    rows_.change(context_.retain_key(name, encode(idempotency_row{message_digest(handler, request.message), result})));
+  return result;
+}
+
+bool actor_batch::is_outbox_full() {
+  auto has_capacity = [&] {
+    return record_.outbox_messages < outbox_messages_max && record_.outbox_bytes < outbox_bytes_max;
+  };
+  if (!has_capacity() && !std::exchange(is_outbox_counted_, true)) {
+    record_.outbox_messages = record_.outbox_bytes = 0;
+    rows_.scan(row_kind::outbox, [&](const std::string&, const bytes& value) {
+      ++record_.outbox_messages;
+      record_.outbox_bytes += value.size();
+      return has_capacity();
+    });
+  }
+  return !has_capacity();
+}
+
+actor_response actor_batch::admit(const actor_request& request) {
+  trace_scope traced{handlers_.trace(), request.trace};
+  if (repair_ != nullptr)
+    return run_handler(history_source::repair, request.message);
+  if (is_read(request) || !is_outbox_full() || find_suspension(request.message.type))
+    return run_handler(history_source::request, request.message, {}, {}, job_.admission.get());
+  return {status::proposal_queue_full,
+          bytes{"the outbox of " + describe_actor(rows_.actor()) + " has at least "
+                + std::to_string(record_.outbox_messages) + " messages with " + std::to_string(record_.outbox_bytes)
+                + " bytes, and is full; retry when their receivers have handled them"}};
+}
+
+} // namespace kommander::durable

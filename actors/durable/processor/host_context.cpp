@@ -1,0 +1,69 @@
+#include "actors/durable/processor/host_context.hpp"
+
+#include <algorithm>
+
+namespace kommander::durable {
+
+std::optional<std::string> host_context::find_suspension(const actor_rows& rows, const std::string& handler) const {
+  // In this order, because the supervisor forgets an incident once it is stored.
+  auto reason = app->supervision->find_suspension(rows.actor(), handler);
+  auto stored = rows.load<incident>(rows.name(row_kind::suspension));
+  return stored ? describe_suspension(*stored) : reason;
+}
+
+millis host_context::backoff_deadline(millis first, std::uint64_t times, millis limit) const {
+  return time_of(now()) + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 30)), limit);
+}
+
+bytes host_context::with_expiry_guard(bytes content, millis length, std::optional<millis> date) const {
+  return pack_guarded({std::move(content), steady_guard{partition, steady() + length, length, date}});
+}
+
+std::optional<row_change> host_context::postpone(const std::string& name, const bytes& value) const {
+  auto [content, guard] = unpack_guarded(value);
+  if (!guard)
+    return std::nullopt;
+  auto rest = guard->partition == partition ? std::min(guard->length, guard->until - steady()) : guard->length;
+  auto time = time_of(now());
+  auto end = std::min(time + rest, guard->date.value_or(millis::max()));
+  if (end <= time)
+    return std::nullopt;
+  return row_change{name, with_expiry_guard(content, rest, guard->date), false, end};
+}
+
+/// Steady time loses a little at each election. The margin keeps that from forcing a second check of every key.
+row_change host_context::retain_key(std::string name, bytes content) const {
+  auto retention = app->key_retention;
+  return {std::move(name), with_expiry_guard(std::move(content), retention), false,
+          time_of(now()) + retention + retention / 64};
+}
+
+void earliest_deadlines::add(const row_change& change) {
+  if (auto& earliest = by_queue[static_cast<std::size_t>(queue_of(change.name))]; change.deadline)
+    earliest = std::min(earliest.value_or(millis::max()), *change.deadline);
+}
+
+earliest_deadlines earliest_deadlines::after_resume() {
+  earliest_deadlines result;
+  for (auto queue : {due_queue::timers, due_queue::effects, due_queue::suspensions})
+    result.by_queue[static_cast<std::size_t>(queue)] = millis{0};
+  return result;
+}
+
+bool host_io::is_due(millis time) {
+  if (time <= now())
+    return true;
+  output.wakeup = std::min(output.wakeup, time);
+  return false;
+}
+
+void host_io::propose(host_proposal proposal) {
+  proposal.on_done = [this, time = context->now(), on_done = std::move(proposal.on_done)](const failure& result) {
+    if (result.code == status::success)
+      committed_time = std::max(committed_time, time);
+    on_done(result);
+  };
+  output.proposals.push_back(std::move(proposal));
+}
+
+} // namespace kommander::durable

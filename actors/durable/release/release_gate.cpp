@@ -1,0 +1,70 @@
+#include "actors/durable/release/release_gate.hpp"
+
+#include "actors/durable/schema/schema.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// A full cache starts over, which costs each client one round trip.
+constexpr std::size_t compatible_clients_max = 4096;
+
+constexpr std::size_t client_schema_bytes_max = std::size_t{256} << 10;
+
+} // namespace
+
+void release_gate::open(std::shared_ptr<const catalog> current) {
+  std::lock_guard guard{mutex_};
+  catalog_ = std::move(current);
+  compatible_.clear();
+  is_open_ = true;
+}
+
+void release_gate::close(failure reason, std::string remedy, std::vector<std::uint64_t> causes) {
+  std::lock_guard guard{mutex_};
+  reason_ = std::move(reason);
+  remedy_ = std::move(remedy);
+  causes_ = std::move(causes);
+  is_open_ = false;
+}
+
+std::optional<failure> release_gate::blocker() const {
+  std::lock_guard guard{mutex_};
+  if (is_open_)
+    return std::nullopt;
+  return failure{reason_.code, reason_.message + (remedy_.empty() ? "" : ". " + remedy_)};
+}
+
+std::optional<reported_problem> release_gate::problem() const {
+  std::lock_guard guard{mutex_};
+  if (is_open_ || remedy_.empty())
+    return std::nullopt;
+  return reported_problem{.subject = "The application release",
+                          .text = "It serves no actors, because " + reason_.message + ".",
+                          .remedy = remedy_ + ".",
+                          .code = finding_code::handlers_stopped,
+                          .causes = causes_};
+}
+
+std::optional<failure> release_gate::check(const request_batch& batch) {
+  std::unique_lock lock{mutex_};
+  if (!catalog_ || batch.schema_digest == 0 || compatible_.contains(batch.schema_digest))
+    return std::nullopt;
+  auto current = catalog_;
+  lock.unlock();
+  if (batch.schema.empty())
+    return failure{status::not_found, "the leader has not seen this client's schema yet"};
+  if (auto error = check_size("the client's schema", batch.schema.size(), client_schema_bytes_max))
+    return failure{status::schema_conflict, error->message};
+  auto client = decode<schema>(batch.schema);
+  if (auto agrees = client ? check_client(*current, *client) : client.error(); !agrees)
+    return failure{status::schema_conflict, agrees.error().message};
+  lock.lock();
+  if (compatible_.size() >= compatible_clients_max)
+    compatible_.clear();
+  if (current == catalog_)
+    compatible_.insert(hash64(batch.schema.view())); // not the digest that the client claims
+  return std::nullopt;
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,132 @@
+#include "actors/durable/storage/rows.hpp"
+
+#include "actors/common/byte_order.hpp"
+
+namespace kommander::durable {
+
+std::uint32_t hash_of(const durable_id& actor) {
+  return routing_value(encode_id(actor));
+}
+
+std::optional<failure> check_name(std::string_view what, std::string_view name) {
+  static const auto rule = "; it must have 1 to " + std::to_string(durable_name_bytes_max) + " bytes, and no zero byte";
+  if (name.empty() || name.size() > durable_name_bytes_max)
+    return invalid_argument(std::string{what} + " has " + std::to_string(name.size()) + " bytes" + rule);
+  if (auto zero = name.find('\0'); zero != std::string_view::npos)
+    return invalid_argument(std::string{what} + " has a zero at byte " + std::to_string(zero) + rule);
+  return std::nullopt;
+}
+
+std::optional<failure> check_id(const durable_id& actor) {
+  auto error = check_name("the name of the type", actor.type);
+  return error ? error : check_name("the name of the actor", actor.name);
+}
+
+std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit) {
+  if (size <= limit)
+    return std::nullopt;
+  return failure{status::payload_too_large, std::string{what} + " has " + std::to_string(size)
+                                              + " bytes, but the maximum is " + std::to_string(limit)
+                                              + "; divide the data, for example into the rows of a table"};
+}
+
+std::string describe_actor(const durable_id& actor) {
+  return actor.type + " \"" + actor.name + "\"";
+}
+
+std::string describe_input(const std::string& message, handler_kind kind) {
+  switch (kind) {
+    case handler_kind::completed: return "completed<" + message + ">";
+    case handler_kind::rejected: return "rejected<" + message + ">";
+    case handler_kind::unknown: return "unknown<" + message + ">";
+    default: return message;
+  }
+}
+
+std::string encode_id(const durable_id& actor) {
+  return actor.type + '\0' + actor.name + '\0';
+}
+
+std::optional<durable_id> consume_id(std::string_view& text) {
+  auto first = text.find('\0');
+  auto second = first == std::string_view::npos ? first : text.find('\0', first + 1);
+  if (second == std::string_view::npos)
+    return std::nullopt;
+  durable_id actor{std::string{text.substr(0, first)}, std::string{text.substr(first + 1, second - first - 1)}};
+  text.remove_prefix(second + 1);
+  return actor;
+}
+
+std::string encode_number(std::uint64_t number) {
+  return big_endian(number, sizeof number);
+}
+
+std::string name_of(row_kind kind, const durable_id& actor, std::string_view suffix) {
+  return (static_cast<char>(kind) + encode_id(actor)).append(suffix);
+}
+
+std::optional<row_name> parse_name(std::string_view name) {
+  if (name.empty())
+    return std::nullopt;
+  auto kind = static_cast<row_kind>(name.front());
+  name.remove_prefix(1);
+  auto actor = consume_id(name);
+  return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
+}
+
+durable_id row_name::peer() const {
+  std::string_view rest = suffix;
+  return consume_id(rest).value_or(durable_id{});
+}
+
+std::uint64_t queue_position(std::string_view effect) {
+  constexpr auto width = sizeof(std::uint64_t);
+  return consume_id(effect) && effect.size() == 2 * width ? read_big_endian(effect.substr(width)) : 0;
+}
+
+due_queue queue_of(std::string_view name) {
+  switch (static_cast<row_kind>(name.empty() ? '\0' : name.front())) {
+    case row_kind::recheck:
+    case row_kind::waiting_ask:
+    case row_kind::timer: return due_queue::timers;
+    case row_kind::effect:
+    case row_kind::garbage: return due_queue::effects;
+    case row_kind::outbox:
+    case row_kind::channel: return due_queue::messages;
+    case row_kind::inbox: return due_queue::inbox;
+    case row_kind::suspension: return due_queue::suspensions;
+    default: return due_queue::expiry;
+  }
+}
+
+std::string group_of(std::string_view name, bool listed) {
+  auto end = name.find('\0');
+  if (end == std::string_view::npos || end == 0)
+    return {};
+  switch (static_cast<row_kind>(name.front())) {
+    case row_kind::record:
+      if (!listed) // a request can name any type
+        return {};
+      [[fallthrough]];
+    case row_kind::dead_letter:
+    case row_kind::suspension:
+    case row_kind::effect:
+    case row_kind::channel:
+    case row_kind::timer:
+    case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
+    default: return {};
+  }
+}
+
+bytes pack_guarded(const guarded_value& value) {
+  return value.guard ? bytes{std::string(1, '\0').append(encode(value).view())} : value.content;
+}
+
+guarded_value unpack_guarded(const bytes& stored) {
+  if (!stored.view().starts_with('\0'))
+    return {stored};
+  auto found = decode<guarded_value>(stored.slice(1, stored.size() - 1));
+  return found ? *std::move(found) : guarded_value{};
+}
+
+} // namespace kommander::durable
