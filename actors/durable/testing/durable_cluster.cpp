@@ -330,19 +330,28 @@ static std::map<fs::path, std::uintmax_t> file_sizes_in(const fs::path& director
   return sizes;
 }
 
+/// RocksDB's background threads may delete a file during the copy, or complete one and add it to the manifest.
+/// A table has its final size before a manifest lists it, so comparing the sizes afterwards reveals a partial copy.
+static void copy_running_store(const fs::path& directory, const fs::path& target) {
+  constexpr auto attempts_max = 10'000;
+  for (auto attempt = 0; attempt < attempts_max; ++attempt) {
+    fs::remove_all(target);
+    cluster::require(fs::exists(directory), "the node has a store");
+    std::error_code failed;
+    fs::copy(directory, target, fs::copy_options::recursive, failed);
+    cluster::require(!failed || failed == std::errc::no_such_file_or_directory, failed.message());
+    if (!failed && file_sizes_in(target) == file_sizes_in(directory))
+      return;
+  }
+  throw cluster_failure{"cut_power cannot copy " + directory.string() + ": its files changed during each of "
+                        + std::to_string(attempts_max) + " attempts. Stop any thread or process that writes there"};
+}
+
 void basic_durable_cluster::cut_power(node_number number) {
   if (!is_up(number))
     return;
   auto directory = state_->directory_of(number), saved = state_->root / "saved";
-  // RocksDB's background threads may delete a file during the copy, or complete one and add it to the manifest.
-  for (auto failed = std::make_error_code(std::errc::interrupted); failed;) {
-    fs::remove_all(saved);
-    require(fs::exists(directory), "the node has a store");
-    fs::copy(directory, saved, fs::copy_options::recursive, failed);
-    require(!failed || failed == std::errc::no_such_file_or_directory, failed.message());
-    if (!failed && file_sizes_in(saved) != file_sizes_in(directory))
-      failed = std::make_error_code(std::errc::interrupted);
-  }
+  copy_running_store(directory, saved);
   crash(number);
   fs::remove_all(directory);
   fs::rename(saved, directory);
