@@ -417,12 +417,23 @@ CAF_TEST(a proposal with a lost response is applied once if its key moves withou
   order.timeout = 60s;
   auto response = x.ask<propose_result>(x.node(asker), order);
   x.wait_until([&] { return words_of(x, leads, "a") == "x "; }, "the word is applied");
+  // A node retries at the old owner, which keeps its sessions. Only a caller's own retry follows the key.
+  auto retried = word_for("a", "y");
+  retried.timeout = 60s;
+  retried.client = client_id{7};
+  retried.sequence = test::sequence_of(1);
+  auto first_attempt = x.ask<propose_result>(x.node(asker), retried);
+  x.wait_until([&] { return words_of(x, leads, "a") == "x y "; }, "the second word is applied");
   CAF_REQUIRE(
     x.call(leads, split_partition{.source = p, .boundary = order.key.hash(), .application_moves_data = true}));
   x.scheduler.run_for(5s);
   x.lose<>();
   CAF_CHECK_EQUAL(x.await(response).code, status::success);
   CAF_CHECK_EQUAL(words_by_key(x, leads, "a"), ""); // the new owner has not applied it again
+  auto second_attempt = x.respond(leads, retried);
+  CAF_CHECK_EQUAL(second_attempt.code, status::success);
+  CAF_CHECK(second_attempt.ticket == x.await(first_attempt).ticket);
+  CAF_CHECK_EQUAL(words_by_key(x, leads, "a"), "");
 }
 
 CAF_TEST(sessions and undecided proposals follow keys that move without their data) {
