@@ -24,7 +24,8 @@ std::string no_cluster_message(const membership& view, const node_status& node) 
       missing.push_back((member.name.empty() ? "node " + to_string(member.id) : member.name) + " at "
                         + to_string(member.address));
   std::ranges::sort(missing, natural_less);
-  auto text = "the node with the Raft port " + to_string(node.self.address) + " belongs to no cluster yet. ";
+  auto text = "the node with the Raft port " + to_string(node.self.address)
+              + " is still starting, or belongs to no cluster yet. ";
   if (!missing.empty())
     text += "It has no connection to " + join_names(missing) + ". ";
   if (!node.rejections.empty())
