@@ -53,6 +53,11 @@ void range_mover::handle(const control_proposal& request, responder<control_resu
     auto may_be_rejected = change->step == ownership_step::import && machine_.delivery.waiting() > 0;
     if (found.code == status::success && !found.is_new && !may_be_rejected)
       return reply_to({status::success, machine_.delivery.handled(), replica_.known_leader(), {}});
+    // A new leader's state may still lack the last part, and with it the source's time, which `activate` must pass.
+    auto is_behind = machine_.state().index() < replica_.core().commit_index();
+    if (change->step == ownership_step::activate && found.code != status::success && is_behind)
+      return replica_.reject(
+        reply_to, operation_result{status::active_proposal, replica_.name() + " is still applying the copy"});
     if (found.code == status::success && found.is_new)
       after = std::move(next);
   }
