@@ -7,8 +7,34 @@ namespace kommander::cafx {
 
 namespace {
 
-class relay_actor final : public caf::event_based_actor {
-  using base = caf::event_based_actor;
+template <class Base>
+class short_lived : public Base {
+public:
+  using Base::Base;
+};
+
+/// CAF 0.17 wakes its clock thread to cancel the timeouts of each actor that ends, which costs several times as much as
+/// the rest of a handle. An actor that has never run has no timeouts, and only needs to tell its monitors.
+template <class Base>
+requires requires {
+  typename Base::monitorable_actor;
+}
+class short_lived<Base> : public Base {
+public:
+  using Base::Base;
+
+  void on_destroy() override {
+    using monitorable = typename Base::monitorable_actor;
+    if (!this->getf(Base::is_initialized_flag | Base::is_cleaned_up_flag) && this->mailbox().blocked()) {
+      monitorable::cleanup(caf::exit_reason::unreachable, nullptr);
+      this->unregister_from_system();
+    }
+    Base::on_destroy();
+  }
+};
+
+class relay_actor final : public short_lived<caf::event_based_actor> {
+  using base = short_lived<caf::event_based_actor>;
 
 public:
   relay_actor(caf::actor_config& config, relay_handler handler) : base{config}, handler_{std::move(handler)} {}

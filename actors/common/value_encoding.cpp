@@ -1,5 +1,6 @@
 #include "kommander/detail/value_encoding.hpp"
 
+#include <bit>
 #include <stdexcept>
 
 #include <spdlog/fmt/fmt.h>
@@ -21,6 +22,14 @@ std::string too_much_memory(std::uint64_t memory, std::uint64_t size) {
          + " bytes of data allow only " + std::to_string(elements_memory_max(size));
 }
 
+/// Call before appending `size` bytes. A value that outgrows the small-string buffer usually needs just one allocation,
+/// and the fields after a large string need no further one.
+void reserve_with_slack(std::string& out, std::size_t size) {
+  constexpr std::size_t slack = 96;
+  if (auto needed = out.size() + size; needed > out.capacity())
+    out.reserve(std::max(needed + slack, 2 * out.capacity()));
+}
+
 } // namespace
 
 // -- value_writer ---------------------------------------------------------------------------------------------------
@@ -32,6 +41,8 @@ void throw_unlisted_number(const char* type, const std::string& number) {
 }
 
 void value_writer::put_unsigned(std::uint64_t value) {
+  auto bits = static_cast<std::size_t>(std::bit_width(value | 1));
+  reserve_with_slack(out_, (bits + 6) / 7);
   byte_writer{out_}.put_varint(value);
 }
 
@@ -41,15 +52,15 @@ void value_writer::put_signed(std::int64_t value) {
 }
 
 void value_writer::put_fixed(std::uint64_t value, std::size_t size) {
+  reserve_with_slack(out_, sizeof value);
   byte_writer{out_}.put_fixed64(value);
   out_.resize(out_.size() - sizeof value + size);
 }
 
 void value_writer::put_text(std::string_view value) {
-  // Reserve extra space, so that the fields after a large string do not cause another reallocation.
-  if (auto needed = out_.size() + value.size() + 16; value.size() > 64 && needed > out_.capacity())
-    out_.reserve(needed + 48);
-  byte_writer{out_}.put_bytes(value);
+  put_unsigned(value.size());
+  reserve_with_slack(out_, value.size());
+  out_.append(value);
 }
 
 void value_writer::begin_struct(const char* type, std::size_t fields) {
@@ -85,6 +96,13 @@ bytes value_writer::finish() {
 // -- value_reader ---------------------------------------------------------------------------------------------------
 
 std::uint64_t value_reader::get_unsigned(std::uint64_t max) {
+  // Most numbers are counts and lengths of one byte.
+  if (!rest_.empty()) {
+    if (std::uint64_t first = static_cast<unsigned char>(rest_.front()); first < 0x80 && first <= max) {
+      rest_.remove_prefix(1);
+      return first;
+    }
+  }
   auto in = byte_reader::borrowing(rest_);
   auto value = in.get_varint();
   if (!in.ok())
