@@ -1,5 +1,6 @@
 #include "actors/caf/blocking_pool.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
 #include <list>
@@ -24,7 +25,9 @@ public:
     std::unique_lock lock{mutex_};
     if (is_finished_)
       return false;
-    auto must_wait = (options_.serial_by_key && queues_.contains(job.key)) || (idle_.empty() && !add_runner());
+    auto* share = share_of(job);
+    auto is_key_busy = options_.serial_by_key && queues_.contains(job.key);
+    auto must_wait = is_key_busy || !may_take_thread(share) || !ensure_idle_runner();
     auto is_full = [&] { return must_wait && queued_weight_ + job.weight > options_.queued_weight_max; };
     if (cancellable_ >= sweep_at_ || (cancellable_ > 0 && is_full()))
       cancelled = take_cancelled();
@@ -32,15 +35,14 @@ public:
       return false;
     queued_weight_ += job.weight;
     cancellable_ += job.is_needed ? 1U : 0U;
+    if (share != nullptr)
+      share->on_queued(must_wait);
     auto [queue, is_new] = queues_.try_emplace(job.key);
     queue->second.push_back(std::move(job));
     if (is_new)
       ready_.push_back(queue);
-    if (!must_wait) {
-      auto& next = *idle_.back();
-      idle_.pop_back();
-      assign_job(next, lock);
-    }
+    if (!must_wait)
+      dispatch(lock);
     return true;
   }
 
@@ -54,10 +56,17 @@ public:
     stuck->is_abandoned = true;
     resource = std::move(stuck->job->resource);
     abandoned_.splice(abandoned_.end(), runners_, stuck);
-    if (!ready_.empty() && add_runner()) {
-      idle_.pop_back();
-      assign_job(runners_.back(), lock);
-    }
+    release_share(*stuck);
+    dispatch(lock);
+  }
+
+  std::map<std::string, saturated_share> saturated_shares() {
+    std::map<std::string, saturated_share> result;
+    std::scoped_lock lock{mutex_};
+    for (const auto& [name, share] : shares_)
+      if (share.is_saturated)
+        result[name] = {share.threads, share.saturated_at};
+    return result;
   }
 
   void finish() {
@@ -77,15 +86,61 @@ public:
 private:
   using queue_map = std::map<std::string, std::list<pool_job>>;
 
+  struct share_state {
+    /// Slow jobs tend to finish in waves, which drain the queue until their submitter refills it.
+    static constexpr std::chrono::milliseconds refill_time_max{250};
+
+    std::size_t threads = 0;
+    std::size_t queued = 0;
+    bool is_saturated = false;
+    std::chrono::steady_clock::time_point saturated_at;
+    std::chrono::steady_clock::time_point drained_at;
+
+    void on_queued(bool must_wait) {
+      ++queued;
+      if (!must_wait || is_saturated)
+        return;
+      is_saturated = true;
+      if (auto now = std::chrono::steady_clock::now(); now - drained_at > refill_time_max)
+        saturated_at = now;
+    }
+
+    void on_dequeued() {
+      --queued;
+      if (queued > 0 || !is_saturated)
+        return;
+      is_saturated = false;
+      drained_at = std::chrono::steady_clock::now();
+    }
+  };
+
   /// One thread, or its stand-in on the scheduler.
   struct runner {
     std::condition_variable wakeup;
     std::optional<pool_job> job;
-    std::thread thread; ///< Only without a system.
+    std::thread thread;           ///< Only without a system.
+    share_state* share = nullptr; ///< The share that it counts toward, if any.
     bool is_abandoned = false;
   };
 
-  bool add_runner() {
+  share_state* share_of(const pool_job& job) {
+    return job.share.empty() ? nullptr : &shares_[job.share];
+  }
+
+  /// The dynamic threshold of Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches".
+  bool may_take_thread(const share_state* share) const {
+    auto free_threads = options_.threads_max - runners_.size() + idle_.size();
+    return share == nullptr || share->threads / 2 < free_threads;
+  }
+
+  static void release_share(runner& from) {
+    if (auto* share = std::exchange(from.share, nullptr))
+      --share->threads;
+  }
+
+  bool ensure_idle_runner() {
+    if (!idle_.empty())
+      return true;
     if (runners_.size() == options_.threads_max)
       return false;
     auto* added = &runners_.emplace_back();
@@ -116,20 +171,50 @@ private:
     }
   }
 
-  /// Releases `lock`.
-  void assign_job(runner& to, std::unique_lock<std::mutex>& lock) {
-    auto queue = ready_.front();
-    ready_.pop_front();
+  /// Starts all jobs that may start: one freed thread raises the limit of every share. May release `lock`.
+  void dispatch(std::unique_lock<std::mutex>& lock) {
+    auto pool = shared_from_this(); // a job may destroy its pool
+    std::vector<runner*> others;
+    auto* first = assign_job();
+    if (first == nullptr)
+      return;
+    while (!is_finished_) { // afterwards the idle threads have exited, and only the calling one takes jobs
+      auto* next = assign_job();
+      if (next == nullptr)
+        break;
+      others.push_back(next);
+    }
+    lock.unlock();
+    wake(*first);
+    for (auto* each : others)
+      wake(*each);
+  }
+
+  /// Returns the runner to wake, or null if no job may start.
+  runner* assign_job() {
+    auto may_start = [this](queue_map::iterator each) { return may_take_thread(share_of(each->second.front())); };
+    auto next = std::ranges::find_if(ready_, may_start);
+    if (next == ready_.end() || !ensure_idle_runner())
+      return nullptr;
+    auto queue = *next;
+    ready_.erase(next);
+    auto& to = *idle_.back();
+    idle_.pop_back();
     uncount(to.job.emplace(std::move(queue->second.front())));
     queue->second.pop_front();
     if (!options_.serial_by_key)
       release_key(queue);
-    auto pool = shared_from_this(); // the job may destroy its pool
-    lock.unlock();
+    to.share = share_of(*to.job);
+    if (to.share != nullptr)
+      ++to.share->threads;
+    return &to;
+  }
+
+  void wake(runner& to) {
     if (options_.dedicated_threads)
       to.wakeup.notify_one();
     else
-      options_.system->spawn([pool, &to](caf::event_based_actor*) { pool->run_job(to); });
+      options_.system->spawn([pool = shared_from_this(), &to](caf::event_based_actor*) { pool->run_job(to); });
   }
 
   void run_job(runner& self) {
@@ -147,10 +232,9 @@ private:
       release_key(queues_.find(key));
     if (self.is_abandoned)
       return;
-    if (ready_.empty())
-      idle_.push_back(&self);
-    else
-      assign_job(self, lock);
+    release_share(self);
+    idle_.push_back(&self);
+    dispatch(lock);
   }
 
   void release_key(queue_map::iterator queue) {
@@ -163,6 +247,8 @@ private:
   void uncount(const pool_job& job) {
     queued_weight_ -= job.weight;
     cancellable_ -= job.is_needed ? 1U : 0U;
+    if (auto* share = share_of(job))
+      share->on_dequeued();
   }
 
   std::list<pool_job> take_cancelled() {
@@ -182,7 +268,8 @@ private:
   const pool_options options_;
   std::mutex mutex_;                      ///< Protects the fields below, except for the job of a busy runner.
   queue_map queues_;                      ///< Waiting jobs. A serial key stays here while its job runs.
-  std::deque<queue_map::iterator> ready_; ///< Keys whose first job needs only a runner.
+  std::deque<queue_map::iterator> ready_; ///< Keys whose first job needs only a runner within its share.
+  std::map<std::string, share_state> shares_;
   std::list<runner> runners_, abandoned_;
   std::vector<runner*> idle_; ///< A stack, so that a light load stays on one warm thread.
   std::size_t queued_weight_ = 0;
@@ -204,7 +291,7 @@ bool blocking_pool::submit(pool_job job) {
 
 void blocking_pool::request(caf::scheduled_actor& self, std::string key, std::function<void()> work,
                             std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout,
-                            std::shared_ptr<void> resource) {
+                            std::shared_ptr<void> resource, std::string share) {
   auto id = self.new_request_id(caf::message_priority::normal);
   cafx::await_response(
     self, id, [on_done = std::move(on_done)](cafx::message_content*, const caf::error& error) { on_done(error); },
@@ -223,9 +310,13 @@ void blocking_pool::request(caf::scheduled_actor& self, std::string key, std::fu
       respond(cafx::exception_response(std::current_exception()));
     }
   };
-  if (!submit({.key = std::move(key), .run = std::move(run), .resource = requester}))
+  if (!submit({.key = std::move(key), .run = std::move(run), .resource = requester, .share = std::move(share)}))
     respond(cafx::status_error(status::errored,
                                "a thread pool is full or cannot start a thread: check the process's thread limit"));
+}
+
+std::map<std::string, saturated_share> blocking_pool::saturated_shares() const {
+  return state_->saturated_shares();
 }
 
 void blocking_pool::abandon(std::thread::id thread) {

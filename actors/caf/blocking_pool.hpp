@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
@@ -31,6 +32,15 @@ struct pool_job {
   std::function<bool()> is_needed = {};
   std::size_t weight = 1;
   std::shared_ptr<void> resource = {}; ///< Released when the job has finished, or when its thread is abandoned.
+  /// Optional. The jobs of a share get another thread only while they hold fewer than twice the free ones, so they leave
+  /// a third to others. Jobs with one key should have one share. The pool remembers each name.
+  std::string share = {};
+};
+
+/// A share whose jobs are waiting for threads.
+struct saturated_share {
+  std::size_t threads = 0;                     ///< How many it holds.
+  std::chrono::steady_clock::time_point since; ///< Since then, its queue has been empty only for moments.
 };
 
 /// Jobs start in FIFO order per key, round-robin across keys. Any thread may submit them, including the pool's own.
@@ -47,10 +57,13 @@ public:
   /// The error is set if the job is rejected, throws, or exceeds `timeout` (0: none), which does not cancel it.
   void request(caf::scheduled_actor& self, std::string key, std::function<void()> work,
                std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout = {},
-               std::shared_ptr<void> resource = {});
+               std::shared_ptr<void> resource = {}, std::string share = {});
+
+  [[nodiscard]] std::map<std::string, saturated_share> saturated_shares() const;
 
   /// Replaces a thread that is stuck in a job, in a pool without a `system` or serial keys. `finish` does not wait for it, its `request`
   /// gets no response, and it exits if the job ever returns. The caller must know that the job is still running.
+  /// The thread no longer counts toward its share.
   void abandon(std::thread::id thread);
 
   /// Rejects further jobs. The threads run the accepted ones and exit. With a `system` this never blocks, so an actor

@@ -179,6 +179,70 @@ CAF_TEST(a thread pool takes as many jobs in a burst as one by one) {
   }
 }
 
+CAF_TEST(blocked shares leave threads to others and still finish) {
+  std::latch released{1}, other_ran{1};
+  std::atomic<int> runs = 0;
+  auto block = [&] {
+    released.wait();
+    ++runs;
+  };
+  blocking_pool pool{{.threads_max = 96, .serial_by_key = false}};
+  for (const auto& [share, threads] : {std::pair{"a", 64U}, {"b", 22U}, {"c", 7U}, {"d", 2U}}) {
+    for (auto i = 0; i < 200; ++i)
+      pool.submit({.key = share + std::to_string(i % 3), .run = block, .share = share});
+    CAF_CHECK(pool.saturated_shares()[share].threads == threads);
+  }
+  pool.submit({.key = "e", .run = [&] { other_ran.count_down(); }, .share = "e"});
+  other_ran.wait();
+  CAF_CHECK(!pool.saturated_shares().contains("e"));
+  released.count_down();
+  pool.finish();
+  CAF_CHECK(runs == 800);
+  CAF_CHECK(pool.saturated_shares().empty());
+}
+
+CAF_TEST(a share grows when another one frees its threads) {
+  std::latch released{1}, all_running{6};
+  blocking_pool pool{{.threads_max = 9, .serial_by_key = false}};
+  for (auto i = 0; i < 6; ++i)
+    pool.submit({.key = "a", .run = [&] { released.wait(); }, .share = "a"});
+  for (auto i = 0; i < 6; ++i)
+    pool.submit({.key = "b", .run = [&] { all_running.arrive_and_wait(); }, .share = "b"});
+  CAF_CHECK(pool.saturated_shares()["b"].threads == 2U);
+  released.count_down();
+  all_running.wait();
+}
+
+CAF_TEST(an abandoned thread no longer counts toward its share) {
+  std::promise<void> release;
+  auto started = std::make_shared<std::promise<std::thread::id>>();
+  auto thread = started->get_future();
+  auto block = [released = release.get_future().share()] { released.wait(); };
+  auto hang = [started, block] {
+    started->set_value(std::this_thread::get_id());
+    block();
+  };
+  blocking_pool pool{{.threads_max = 3, .serial_by_key = false}};
+  pool.submit({.key = {}, .run = hang, .share = "a"});
+  for (auto i = 0; i < 2; ++i)
+    pool.submit({.key = {}, .run = block, .share = "a"});
+  CAF_CHECK(pool.saturated_shares().contains("a"));
+  pool.abandon(thread.get());
+  CAF_CHECK(pool.saturated_shares().empty());
+  release.set_value();
+}
+
+CAF_TEST(in virtual time the jobs beyond a share run even after the pool has finished) {
+  virtual_pool x{1};
+  auto runs = 0;
+  for (auto i = 0; i < 10; ++i)
+    x.pool.submit({.key = std::to_string(i), .run = [&] { ++runs; }, .share = "a"});
+  CAF_CHECK(x.pool.saturated_shares()["a"].threads == 3U);
+  x.pool.finish();
+  x.scheduler.settle();
+  CAF_CHECK_EQUAL(runs, 10);
+}
+
 CAF_TEST(a job may throw and its destructor may submit another) {
   std::latch ran{1};
   blocking_pool pool;
