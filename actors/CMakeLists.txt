@@ -94,13 +94,15 @@ kommander_module(store USES common LINK ${kommander_rocksdb}
 kommander_module(kv_node USES common PART_OF kv COLD
   ACTORS kv/spawn_node.cpp)
 kommander_module(durable USES common
-  ACTORS durable/storage/rows.cpp durable/storage/rules.cpp durable/handler/table.cpp durable/handler/actor_rows.cpp durable/handler/handler_invoker.cpp
+  ACTORS durable/storage/rows.cpp durable/rules.cpp durable/handler/table.cpp durable/storage/actor_rows.cpp durable/handler/handler_invoker.cpp
          durable/handler/actor_batch.cpp durable/handler/requests.cpp durable/messaging/outbox.cpp durable/handler/inbox_dedup.cpp durable/handler/timers.cpp
-         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/processor/backlog.cpp durable/processor/cleanup.cpp durable/processor/due_scanner.cpp
-         durable/processor/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
+         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp
+         durable/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
          durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
-         durable/processor/processor.cpp durable/processor/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
+         durable/processor/processor.cpp durable/processor/activation.cpp durable/processor/commit_pipeline.cpp durable/processor/commits.cpp
+         durable/processor/inputs.cpp durable/processor/local_delivery.cpp durable/storage/receipts.cpp durable/processor/running_effects.cpp durable/processor/runs.cpp
+         durable/processor/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
          durable/release/release_gate.cpp durable/tracer.cpp durable/processor/subscriptions.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)

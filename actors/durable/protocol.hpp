@@ -161,11 +161,7 @@ struct partition_time {
 };
 KOMMANDER_FIELDS(partition_time, steady, version)
 
-// -- write sets -------------------------------------------------------------------------------------------------------
-
-/// Entry types of write sets, which replicas apply alike. A removal frees space, so it may use the disk reserve. The
-/// host derives the type from the stored rows, and only hosts and administrators can propose.
-inline constexpr const char *write_set_type = "step", *removal_type = "removal";
+// -- commit batches ---------------------------------------------------------------------------------------------------
 
 struct row_change {
   std::string name;
@@ -174,6 +170,59 @@ struct row_change {
   std::optional<millis> deadline = {}; ///< In log time.
 };
 KOMMANDER_FIELDS(row_change, name, value, listed, deadline)
+
+/// A bookkeeping change. It bypasses the actor's queue and leaves its version alone.
+struct cleanup_change {
+  row_change change;
+  std::optional<std::uint64_t> expected = {}; ///< If set, the `hash64` that the row's value must have, or 0 for no row.
+};
+KOMMANDER_FIELDS(cleanup_change, change, expected)
+
+/// Replaces the record of an actor that has a state, without a read on the replicas.
+struct record_write {
+  std::string name;
+  bytes value;
+  std::uint64_t replaced_bytes = 0; ///< Size of the stored value, which also has a state. 0 if there is none.
+};
+KOMMANDER_FIELDS(record_write, name, value, replaced_bytes)
+
+/// A row that belongs to no actor; see `row_storage::shared_rows_queue`.
+struct shared_row_id {
+  std::uint32_t key_hash = 0;
+  std::string name = {};
+
+  friend bool operator==(const shared_row_id&, const shared_row_id&) = default;
+};
+KOMMANDER_FIELDS(shared_row_id, key_hash, name)
+
+struct shared_change {
+  shared_row_id row;
+  std::optional<bytes> value; ///< Unset: the row is removed.
+};
+KOMMANDER_FIELDS(shared_change, row, value)
+
+/// Entry types of commit batches, which replicas apply alike. Only the second may use the disk reserve. The host derives
+/// the type from the stored rows, and only hosts and administrators can propose.
+inline constexpr const char *batch_type = "batch", *removal_batch_type = "removal batch";
+
+/// Payload of a log entry: the changes of any actors of the partition, applied in the order of the fields. The host's fence
+/// guarantees that it still serves them. The response is empty, unless a sample has shown a wrong `replaced_bytes`.
+struct commit_batch {
+  std::uint64_t id = 0; ///< Random, and never 0.
+  std::uint64_t previous =
+    0; ///< The batch is rejected unless this is the id in `last_batch_row`, or 0 without that row.
+  std::vector<record_write> records = {};
+  std::vector<row_change> inserts = {}; ///< Rows that do not exist yet, so they need no read either.
+  std::vector<row_change> changes = {};
+  std::vector<cleanup_change> cleanup = {};
+  std::vector<shared_change> shared = {};
+};
+KOMMANDER_FIELDS(commit_batch, id, previous, records, inserts, changes, cleanup, shared)
+
+// -- entries of rules versions 1 and 2, which logs and backups may still contain --------------------------------------
+
+/// Entry types of write sets. The second was a removal.
+inline constexpr const char *write_set_type = "step", *removal_type = "removal";
 
 /// Payload of a log entry: the row changes from one batch of an actor's handlers. Replicas run no application code.
 struct write_set {
@@ -188,14 +237,7 @@ KOMMANDER_FIELDS(write_set, record, before, after, deadline, changes)
 /// Entry types of a `cleanup_entry` without and with a write set. Only the first may use the disk reserve.
 inline constexpr const char *cleanup_type = "cleanup", *combined_type = "step+cleanup";
 
-/// A bookkeeping change. It bypasses the actor's queue and leaves its version alone.
-struct cleanup_change {
-  row_change change;
-  std::optional<std::uint64_t> expected = {}; ///< If set, the `hash64` that the row's value must have, or 0 for no row.
-};
-KOMMANDER_FIELDS(cleanup_change, change, expected)
-
-/// Payload of a log entry with changes for any actors of the partition. The host's fence guarantees that it still serves them.
+/// Payload of a log entry with changes for any actors. From version 3 on, it carries only the redactions of an erasure.
 struct cleanup_entry {
   std::vector<cleanup_change> changes;
   bytes writes = {}; ///< The encoded write set that carries the changes, if any.

@@ -28,8 +28,8 @@ using millis = std::chrono::milliseconds;
 /// Name of the worker, of the store's rules, and of the state machine.
 inline constexpr const char* host_name = "durable";
 
-/// Version of the store's rules. Version 1 pulled its messages, so a host serves only once all nodes have this one.
-inline constexpr std::uint32_t rules_version = 2;
+/// Version of the store's rules. Earlier ones have no commit batches, so a host serves only once all nodes have this one.
+inline constexpr std::uint32_t rules_version = 3;
 
 /// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
 std::uint32_t hash_of(const durable_id& actor);
@@ -87,9 +87,12 @@ struct request_batch {
   std::uint64_t schema_digest = 0; ///< The `hash64` of the client's schema, or 0 for no check.
   bytes schema = {};               ///< That schema: in a client's first batch, and in a retry after `not_found`.
   std::optional<subscription_request> subscription = {};
+  /// From 1. No two of a client's outstanding batches share a slot, so a receipt replaces the slot's previous one, as in
+  /// NFS 4.1 (RFC 8881, section 2.10.6.1). Clients of release 0.10 send 0, and get one receipt per actor instead.
+  std::uint32_t slot = 0;
 };
 KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests, schema_digest, schema,
-                 subscription)
+                 subscription, slot)
 
 struct actor_response {
   /// `rejected` or `handler_failed` if the handler threw. No error has changed the actor, except `accepted`,
@@ -106,6 +109,11 @@ struct actor_response {
   }
 };
 KOMMANDER_FIELDS(actor_response, code, payload)
+
+/// False if the handler has been rolled back, or has not run.
+inline bool is_applied(const actor_response& x) noexcept {
+  return x.code == status::success || x.code == status::accepted;
+}
 
 enum class request_batch_status : std::uint8_t {
   handled,      ///< `responses` are final. Any requests beyond them were not handled, and need a new batch.

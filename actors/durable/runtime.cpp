@@ -49,6 +49,8 @@ host_metrics::snapshot host_metrics::read() const {
   result.newer_states = newer_states_.size();
   if (!newer_states_.empty())
     result.newer_state_sample = newer_states_.begin()->first;
+  if (auto pool = handler_pool_.lock())
+    result.saturated_types = pool->saturated_shares();
   return result;
 }
 
@@ -58,13 +60,32 @@ void host_metrics::add_host(partition_id partition, int delta) {
     live_.hosted.erase(partition);
     live_.unknown_requests.erase(partition);
     live_.backlogs.erase(partition);
+    live_.awaiting_rules.erase(partition);
     std::erase_if(newer_states_, [&](const auto& each) { return each.second == partition; });
   }
+}
+
+void host_metrics::set_handler_pool(std::weak_ptr<const blocking_pool> pool) {
+  std::scoped_lock lock{mutex_};
+  handler_pool_ = std::move(pool);
+}
+
+std::size_t host_metrics::hosted_partitions() const {
+  std::scoped_lock lock{mutex_};
+  return live_.hosted.size();
 }
 
 void host_metrics::set_backlog(partition_id partition, std::shared_ptr<const backlog> latest) {
   std::scoped_lock lock{mutex_};
   live_.backlogs[partition] = std::move(latest);
+}
+
+void host_metrics::set_awaiting_rules(partition_id partition, bool is_waiting) {
+  std::scoped_lock lock{mutex_};
+  if (is_waiting)
+    live_.awaiting_rules.insert(partition);
+  else
+    live_.awaiting_rules.erase(partition);
 }
 
 void host_metrics::set_hung_calls(const std::string& effect, hung_calls latest) {

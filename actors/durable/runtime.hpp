@@ -6,11 +6,13 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "actors/caf/blocking_pool.hpp"
 #include "actors/common/actor_metrics.hpp"
-#include "actors/durable/processor/backlog.hpp"
+#include "actors/durable/backlog.hpp"
 #include "actors/durable/release/release_gate.hpp"
 #include "actors/durable/tracer.hpp"
 #include "kommander/durable.hpp"
@@ -32,6 +34,7 @@ struct application {
   std::shared_ptr<release_gate> release = std::make_shared<release_gate>();
   decltype(durable_options::history_sizes) history_sizes = {};
   std::shared_ptr<tracer> tracing = {}; ///< Null without a span sink.
+  std::size_t cache_bytes = 0;          ///< For the activation caches of all hosts on the node.
 
   /// These return null if this release does not know the type or the message.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
@@ -61,7 +64,7 @@ inline constexpr std::size_t hung_calls_max = 256;
 /// One node's gauges for one actor type.
 template <class Number>
 struct type_gauges {
-  Number active = 0;        ///< Actors with messages in memory or a pending write set.
+  Number active = 0;        ///< Actors with messages in memory or uncommitted changes.
   Number subscriptions = 0; ///< Pairs of an actor and a client that waits for its next change.
 };
 
@@ -100,6 +103,8 @@ public:
     durable_id newer_state_sample = {};
     std::map<std::string, hung_calls> hung = {}; ///< By effect type.
     last_error_map last_errors = {};
+    std::map<std::string, saturated_share> saturated_types = {}; ///< Their jobs are waiting for handler threads.
+    std::set<partition_id> awaiting_rules = {};                  ///< Their hosts wait for `rules_version`.
   };
 
   explicit host_metrics(const application& app);
@@ -109,6 +114,7 @@ public:
   [[nodiscard]] snapshot read() const;
 
   void add_host(partition_id partition, int delta);
+  [[nodiscard]] std::size_t hosted_partitions() const;
 
   /// Takes no lock, and ignores a type that this release does not know.
   void adjust_gauges(const std::string& type, type_metrics delta);
@@ -116,7 +122,9 @@ public:
   /// Logs a bug in a handler, and keeps it for the finding.
   void record_handler_failure(const durable_id& actor, const std::string& handler, std::string_view error);
 
+  void set_handler_pool(std::weak_ptr<const blocking_pool> pool);
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
+  void set_awaiting_rules(partition_id partition, bool is_waiting);
   void set_hung_calls(const std::string& effect, hung_calls latest);
   void record_unknown_request(partition_id partition, std::string reason);
 
@@ -134,8 +142,9 @@ public:
 private:
   std::map<std::string, type_gauges<std::atomic<std::int64_t>>> types_; ///< Its keys never change.
   mutable std::mutex mutex_;
-  snapshot live_; ///< `read` adds the gauges and the newer states.
+  snapshot live_; ///< `read` adds the gauges, the newer states and the saturated types.
   std::map<durable_id, partition_id> newer_states_;
+  std::weak_ptr<const blocking_pool> handler_pool_;
 };
 
 /// Returns the store rules. Operator queries are passed to `serve_inspection` along with `app`.

@@ -21,8 +21,15 @@ namespace durable {
 
 namespace {
 
-/// A write set must fit the largest state and the largest handler output, plus their receipts.
-constexpr std::size_t write_set_payload_bytes = std::size_t{4} << 20;
+/// A commit batch must fit the largest state and the largest handler output, plus their receipts.
+constexpr std::size_t commit_payload_bytes = std::size_t{4} << 20;
+
+/// The activation caches get an eighth of `memory_bytes`. The store gets the rest, but no less than its minimum.
+constexpr std::size_t cache_divisor = 8;
+
+std::size_t store_memory_bytes(std::size_t total) {
+  return std::max(total - total / cache_divisor, std::min(total, std::size_t{8} << 20));
+}
 
 constexpr std::uint64_t default_split_bytes = std::uint64_t{256} << 20;
 
@@ -253,6 +260,7 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
     durable::application{std::move(types), std::exchange(options.effects, {}), options.key_retention,
                          std::make_shared<durable::supervisor>(
                            durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
+  app->cache_bytes = options.memory_bytes / durable::cache_divisor;
   app->history_sizes = options.history_sizes;
   if (options.on_spans)
     app->tracing = std::make_shared<durable::tracer>(std::exchange(options.on_spans, {}), setup.node_name);
@@ -268,8 +276,9 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
   if (!routes)
     return routes.error();
   options.http_routes.insert(options.http_routes.begin(), routes->begin(), routes->end());
-  store_options store_settings{
-    .directory = setup.directory, .memory_bytes = options.memory_bytes, .dedicated_threads = setup.dedicated_threads};
+  store_options store_settings{.directory = setup.directory,
+                               .memory_bytes = durable::store_memory_bytes(options.memory_bytes),
+                               .dedicated_threads = setup.dedicated_threads};
   auto store = open_store(system, store_settings, durable::make_rules(app));
   if (!store)
     return store.error();
@@ -285,9 +294,9 @@ static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, ra
     return allowed.error();
   if (config.split_bytes == 0)
     config.split_bytes = durable::default_split_bytes;
-  if (config.payload_bytes_max < durable::write_set_payload_bytes)
+  if (config.payload_bytes_max < durable::commit_payload_bytes)
     return invalid_argument("payload_bytes_max is " + std::to_string(config.payload_bytes_max)
-                            + ", but durable actors need at least " + std::to_string(durable::write_set_payload_bytes)
+                            + ", but durable actors need at least " + std::to_string(durable::commit_payload_bytes)
                             + ": raise it, or keep its default");
   if (auto valid = config.validate(); !valid) // before the store creates its directory
     return valid.error();
@@ -297,6 +306,7 @@ static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, ra
   if (!opened)
     return opened.error();
   (*opened)->complete(parts);
+  parts.wal = durable::with_adoption_check(std::move(parts.wal), directory.string());
   auto node = spawn_raft(system, config, std::move(parts), (*opened)->machine());
   if (!node)
     return node.error();

@@ -33,6 +33,9 @@ constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
 constexpr time_span sync_delay_step = std::chrono::milliseconds{200};
 constexpr time_span sync_delay_max = std::chrono::minutes{1};
 
+/// Bounds the log that a restart replays when large entries write little, because they overwrite each other's rows.
+constexpr std::uint64_t unsynced_log_bytes_max = 64 * mebibyte;
+
 /// RocksDB starts no compactions without writes, so we trigger this many rounds after a large removal.
 constexpr unsigned idle_compactions_max = 16;
 constexpr time_span idle_compaction_interval = std::chrono::seconds{1};
@@ -295,8 +298,8 @@ bool flush_gate::has_pending_flush() const {
 database::database(store_options options, const store_rules& rules)
   : options_{std::move(options)},
     rules_name_{rules.name} {
-  if (rules.on_deadline || rules.deadlines_are_dates)
-    dates_record_ = rules.deadlines_are_dates ? "true" : "false";
+  if (auto has_dates = dates_choice(rules))
+    dates_record_ = *has_dates ? "true" : "false";
   namespace fs = std::filesystem;
   fs::create_directories(directory());
   if (std::error_code ignored; fs::is_empty(directory()))
@@ -596,7 +599,8 @@ std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   no_wal.disableWAL = true;
   require_ok(flush_gate_.admit([&] { return db_->Write(no_wal, &changes); }));
   auto first_sync = last_started_sync_ + 1;
-  unsynced_bytes_ += changes.GetDataSize() + changes.Count() * record_overhead_bytes;
+  unsynced_.record_bytes += changes.GetDataSize() + changes.Count() * record_overhead_bytes;
+  unsynced_.records += changes.Count();
   return first_sync;
 }
 
@@ -643,9 +647,10 @@ void database::sync() {
   if (last_completed_sync_ >= needed)
     return;
   auto is_idle =
-    unsynced_bytes_.exchange(0) <= (is_low_on_space_ ? mebibyte : 0); // a full disk still gets lease renewals
+    unsynced_.record_bytes.exchange(0) <= (is_low_on_space_ ? mebibyte : 0); // a full disk still gets lease renewals
   reclaim_.paused_idle_compactions = std::max(reclaim_.paused_idle_compactions, idle_compactions_left_.exchange(0));
-  unsynced_log_bytes_ = 0;
+  unsynced_.log_bytes = 0;
+  unsynced_.records = 0;
   sync_requested_ = false;
   auto number = ++last_started_sync_;
   resume();
@@ -663,12 +668,14 @@ void database::sync() {
 }
 
 std::optional<time_span> database::sync_delay() const noexcept {
-  if (unsynced_bytes_ == 0)
+  if (unsynced_.record_bytes == 0)
     return idle_compactions_left_ > 0 ? std::optional{idle_compaction_interval} : std::nullopt;
   // Sync before RocksDB flushes a full buffer itself, since that would not advance any durable index.
-  if (sync_requested_ || unsynced_bytes_ >= buffer_bytes(options_) / 4 * 3)
+  if (sync_requested_ || unsynced_.record_bytes >= buffer_bytes(options_) / 4 * 3)
     return time_span{};
-  if (std::max<std::uint64_t>(unsynced_bytes_, unsynced_log_bytes_)
+  if (unsynced_.log_bytes >= std::max<std::uint64_t>(unsynced_log_bytes_max, buffer_bytes(options_)))
+    return time_span{};
+  if (std::max<std::uint64_t>(unsynced_.record_bytes, unsynced_.log_bytes)
       >= std::max(free_bytes_ / free_space_divisor, mebibyte / 4))
     return time_span{}; // neither the flush nor the Raft log may use up the reserve
   auto steps = options_.dedicated_threads ? static_cast<time_span::rep>(file_bytes_ / mebibyte) : 0;
@@ -698,9 +705,8 @@ void database::measure_disk() {
   if (reserve_bytes_ == 0 || failed || !env->GetFreeSpace(directory(), &free).ok())
     return;
   free_bytes_ = std::min<std::uint64_t>(free, disk.available); // without the blocks reserved for root
-  auto is_low_on_space =
-    free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_low_on_space_ ? 3 : 2);
-  if (!is_low_on_space_.exchange(is_low_on_space) && is_low_on_space)
+  auto is_low = free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_low_on_space_ ? 3 : 2);
+  if (!is_low_on_space_.exchange(is_low) && is_low)
     idle_compactions_left_ = idle_compactions_max; // overwrites, and removals before startup, have not been counted
 }
 

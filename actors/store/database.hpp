@@ -79,6 +79,13 @@ struct reclaim_state {
   unsigned paused_idle_compactions = 0; ///< Idle rounds to resume after the next successful sync.
 };
 
+/// What has been written since the last sync began.
+struct unsynced_totals {
+  std::atomic<std::uint64_t> records{0};
+  std::atomic<std::uint64_t> record_bytes{0};
+  std::atomic<std::uint64_t> log_bytes{0}; ///< Of the applied entries.
+};
+
 /// Keeps RocksDB 7.8 from losing a flush. A flush job that starts after a background error, and outside `Resume`, exits but leaves
 /// its request queued. RocksDB then never schedules another, and the next `Resume` hangs. Two rules prevent that:
 ///
@@ -171,6 +178,15 @@ public:
   /// Returns the delay until the next sync. Unset if neither writes nor garbage call for one.
   [[nodiscard]] std::optional<time_span> sync_delay() const noexcept;
 
+  /// Returns the number of puts and deletes since the last sync began.
+  [[nodiscard]] std::uint64_t unsynced_records() const noexcept {
+    return unsynced_.records;
+  }
+
+  [[nodiscard]] bool is_low_on_space() const noexcept {
+    return is_low_on_space_;
+  }
+
   /// Makes the next sync due at once.
   void request_sync() noexcept {
     sync_requested_ = true;
@@ -183,7 +199,7 @@ public:
 
   /// Records the size of applied entries, which occupy the Raft log until the next sync.
   void add_raft_log_bytes(std::uint64_t size) noexcept {
-    unsynced_log_bytes_ += size;
+    unsynced_.log_bytes += size;
   }
 
   /// Sets the node's `disk_reserve_bytes`. Syncs and compactions run sooner as free space nears the reserve.
@@ -234,10 +250,9 @@ private:
   std::atomic<std::uint64_t> reserve_bytes_{0};
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX}; ///< At the last sync; the maximum if not measured.
   std::atomic<bool> is_low_on_space_{false};          ///< Free space is near the reserve.
-  std::atomic<std::uint64_t> unsynced_log_bytes_{0};  ///< Since the last sync.
   std::atomic<std::uint64_t> last_started_sync_{0};
   std::atomic<std::uint64_t> last_completed_sync_{0};
-  std::atomic<std::uint64_t> unsynced_bytes_{0};
+  unsynced_totals unsynced_;
   std::atomic<std::uint64_t> removed_bytes_{0}; ///< Since removals last triggered a compaction.
   std::atomic<std::uint64_t> file_bytes_{0};    ///< At the last sync.
   std::atomic<bool> sync_requested_{false};

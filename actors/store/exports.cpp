@@ -1,6 +1,9 @@
 #include "actors/store/exports.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <span>
 
 namespace kommander::row_storage {
 
@@ -18,6 +21,53 @@ constexpr std::size_t backlog_entry_bytes = 80;
 
 constexpr const char* export_aborted_message =
   "the export has ended, because an import or a removal has replaced its rows; begin a new one";
+
+/// Returns the row keys in the index of shared rows with a hash below `end_hash`, in order. Some may be stale.
+///
+/// No stored total covers an index, so only a second scan can reveal that the first has missed a key.
+std::vector<std::string> find_shared_rows(const slot& from, std::uint32_t end_hash) {
+  auto scan = [&] {
+    std::set<std::string> row_keys;
+    auto collect = [&](std::string_view key, std::string_view) {
+      if (auto row_key = row_key_of(key); key_hash_of(row_key) < end_hash)
+        row_keys.insert(std::move(row_key));
+      return true;
+    };
+    auto index = deadline_table(shared_rows_queue);
+    from.iterate(concat_key(index), end_of(index), collect, bulk_read_options());
+    return row_keys;
+  };
+  auto found = scan();
+  if (found != scan())
+    throw_corruption("partition (two scans return different shared rows)");
+  return {found.begin(), found.end()};
+}
+
+/// Reads a row with both a scan and a point lookup.
+std::optional<row_body> read_verified(const slot& from, const std::string& row_key,
+                                      const rocksdb::ReadOptions& options) {
+  std::optional<row_body> found;
+  std::uint64_t digest = 0;
+  auto keep = [&](std::string_view, const row_body& body) {
+    found = body;
+    digest = record_digest(row_key, concat_key(body.head(), body.value.view()));
+    return false;
+  };
+  from.iterate_rows(row_key, row_key + '\0', keep, options);
+  if (digest != from.db.digest_of(concat_key(from.prefix, table::rows), {row_key}, options))
+    throw_corruption("partition (a scan and a point lookup return different shared rows)");
+  return found;
+}
+
+/// The hash separates equal names, and the operation separates this copy from those that a merge has brought back.
+std::string shared_copy_key(std::string_view row_key, const moving_state& what) {
+  auto name = concat_key(row_key.substr(hash_bytes), key_hash_of(row_key), what.operation.value());
+  if (name.size() > row_name_bytes_max)
+    throw std::runtime_error{fmt::format("the copy of a shared row needs a name of {} bytes, but the maximum is {}; "
+                                         "split again after the row has been removed",
+                                         name.size(), row_name_bytes_max)};
+  return concat_key(what.range.first, name);
+}
 
 /// Appends rows to a chunk, up to a size limit.
 class chunk_writer {
@@ -62,6 +112,22 @@ public:
     return next;
   }
 
+  /// Adds copies of shared rows for the target of a move. Returns how many of the row keys it has finished.
+  std::size_t add_copies(const slot& from, std::span<const std::string> row_keys, const snapshot_ptr& rows,
+                         const moving_state& what) {
+    auto options = bulk_read_options();
+    options.snapshot = rows.get();
+    std::size_t finished = 0;
+    for (const auto& row_key : row_keys) {
+      auto body = read_verified(from, row_key, options);
+      auto is_shared = body && body->queue == shared_rows_queue; // `drop_range` leaves stale index keys
+      if (is_shared && !add(shared_copy_key(row_key, what), std::move(body)))
+        break;
+      ++finished;
+    }
+    return finished;
+  }
+
   export_totals totals; ///< Covers the items added so far.
 
 private:
@@ -81,13 +147,15 @@ void require_complete_scan(std::uint64_t scanned, std::uint64_t recorded) {
 
 /// The cursor holds the running totals and the next row key, so a retry counts nothing twice.
 state_chunk exports::next(const export_state& request, const slot& from, const export_header& header,
-                          std::uint64_t size) {
+                          std::uint64_t size, std::optional<bool> has_dates) {
   std::string data;
   std::uint64_t digest = 0;
   export_totals sent;
   auto first = request.cursor.view();
   if (first.empty()) {
     snapshots_[request.session] = {from.db.snapshot(), header, size};
+    if (has_dates)
+      pack_dates_choice(data, header.rules, *has_dates);
     digest = pack_totals(data, {size}, header); // so the reader notices a missing end
   } else if (!snapshots_.contains(request.session)) {
     throw std::runtime_error{export_aborted_message};
@@ -133,8 +201,14 @@ state_chunk exports::next(const export_range& request, const slot& from, const e
   return part;
 }
 
-/// Modifies `state` only after all reads, since they may throw.
+/// Records progress only after all reads, since they may throw.
 void exports::advance(range_export& state, const export_range& request, const slot& from, const export_header& header) {
+  auto& copies = state.copies;
+  if (request.fenced && !state.was_fenced && state.keys.first > 0) {
+    copies.row_keys = find_shared_rows(from, state.keys.first);
+    if (!copies.row_keys.empty())
+      copies.rows = from.db.snapshot(); // matches the scan, because only this thread writes to the partition
+  }
   std::string data;
   auto budget = std::min(request.bytes_max, part_bytes_max);
   auto unsent = state.backlog.begin();
@@ -148,20 +222,24 @@ void exports::advance(range_export& state, const export_range& request, const sl
   auto yields = state.has_seen_writes && !request.fenced;
   auto rows_max = yields ? std::max(part_rows_max, 2 * state.changes_since_part) : SIZE_MAX;
   auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options(), rows_max);
-  if (next_row_key == end)
-    require_complete_scan(state.scanned_bytes + scanned.totals.size, state.size);
+  auto scanned_bytes = scanned.totals.size;
+  if (next_row_key == end) {
+    require_complete_scan(state.scanned_bytes + scanned_bytes, state.size);
+    copies.sent += scanned.add_copies(from, std::span{copies.row_keys}.subspan(copies.sent), copies.rows, request.what);
+    copies.sent_bytes += scanned.totals.size - scanned_bytes;
+  }
   std::string part;
-  pack_totals(part, {state.size, changed.totals.digest + scanned.totals.digest}, header);
+  pack_totals(part, {state.size + copies.sent_bytes, changed.totals.digest + scanned.totals.digest}, header);
   part += data;
-  state.scanned_bytes += scanned.totals.size;
+  state.scanned_bytes += scanned_bytes;
   for (auto sent = state.backlog.begin(); sent != unsent; sent = state.backlog.erase(sent))
     state.backlog_bytes -= sent->size() + backlog_entry_bytes;
   state.next = std::move(next_row_key);
   state.changes_since_part = 0;
   state.last_cursor = request.cursor;
-  state.was_fenced = request.fenced;
+  state.was_fenced = state.was_fenced || request.fenced;
   state.last_chunk = {bytes{std::move(part)}, bytes{concat_key(++state.parts)},
-                      state.next == end && state.backlog.empty()};
+                      state.next == end && state.backlog.empty() && copies.sent == copies.row_keys.size()};
 }
 
 void exports::on_row_changed(std::string_view row_key, std::int64_t delta) {

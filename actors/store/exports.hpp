@@ -16,7 +16,8 @@ inline constexpr std::size_t backlog_bytes_max = std::size_t{32} << 20;
 class exports {
 public:
   /// `size` is the current size of the rows to export, from the bucket sizes. Only a session's first request uses it.
-  state_chunk next(const export_state& request, const slot& from, const export_header& header, std::uint64_t size);
+  state_chunk next(const export_state& request, const slot& from, const export_header& header, std::uint64_t size,
+                   std::optional<bool> has_dates);
   state_chunk next(const export_range& request, const slot& from, const export_header& header, std::uint64_t size);
 
   /// Called when a row is changed or removed. `delta` is its change in size, in bytes.
@@ -34,6 +35,14 @@ private:
     std::uint64_t size = 0;
   };
 
+  /// The shared rows below a range, as of its first fenced part. The source keeps changing them.
+  struct shared_copies {
+    snapshot_ptr rows; ///< Null if there are no row keys.
+    std::vector<std::string> row_keys;
+    std::size_t sent = 0; ///< Number of finished row keys.
+    std::uint64_t sent_bytes = 0;
+  };
+
   struct range_export {
     hash_range keys;
     std::uint64_t size = 0;             ///< Current size of all rows in `keys`.
@@ -47,6 +56,7 @@ private:
     bool was_fenced = false;
     bool has_seen_writes = false;       ///< To any row of the partition.
     std::size_t changes_since_part = 0; ///< Of rows in `keys`.
+    shared_copies copies = {};
   };
 
   static void advance(range_export& state, const export_range& request, const slot& from, const export_header& header);

@@ -10,6 +10,19 @@ namespace kommander::row_storage {
 /// and `serve_deadlines` use queue 0.
 inline constexpr std::uint8_t deadline_queues = 8;
 
+/// A row with a deadline in this queue is a *shared row*: it concerns every key of its partition from its own hash upwards.
+/// If a split moves only keys above it, the target gets a copy at its first hash, with a unique suffix on the name.
+/// Each copy of a copy adds another 12 bytes, and a split fails if a name would exceed `row_name_bytes_max`.
+inline constexpr std::uint8_t shared_rows_queue = deadline_queues - 1;
+
+/// The stored row that a blind write replaces. It must have no deadline.
+struct replaced_row {
+  std::size_t value_bytes = 0;
+  bool listed = false;
+
+  friend bool operator==(const replaced_row&, const replaced_row&) = default;
+};
+
 /// The dynamic type of the rows that `store_rules::apply` gets.
 class partition_writer : public entry_rows {
 public:
@@ -17,6 +30,10 @@ public:
   virtual void select(std::uint32_t key_hash) = 0;
 
   virtual void put_in_queue(row next, std::uint8_t queue) = 0;
+
+  /// Does the same without reading the row that it replaces. `before` is unset if there is none.
+  /// If it is wrong, so are the sizes and indexes of the partition, and its next export fails the store.
+  virtual void put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) = 0;
 
 protected:
   ~partition_writer() = default;

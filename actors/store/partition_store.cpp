@@ -1,5 +1,7 @@
 #include "actors/store/partition_store.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "actors/common/invariant.hpp"
@@ -409,7 +411,8 @@ void partition_store::erase_results(log_index kept) {
 // -- snapshots ------------------------------------------------------------------------------------------------------
 
 state_chunk partition_store::handle(const export_state& request) {
-  return exports_.next(request, active_slot(), {shared_->rules.name, head_.times}, sizes_.total());
+  return exports_.next(request, active_slot(), {shared_->rules.name, head_.times}, sizes_.total(),
+                       dates_choice(shared_->rules));
 }
 
 void partition_store::handle(const end_export& request) {
@@ -422,6 +425,10 @@ std::optional<std::string> partition_store::validate_import(const std::optional<
     return "the data are damaged, or not those of a store";
   if (const auto& local = shared_->rules.name; found->header && found->header->rules != local)
     return "the data have the rows of \"" + found->header->rules + "\", but the rules are \"" + local + "\"";
+  if (auto local = dates_choice(shared_->rules); local && found->has_dates && *local != *found->has_dates)
+    return fmt::format("deadlines_are_dates is {}, so the imported deadlines would be compared with the wrong clock; "
+                       "set it back to {}, and start over with an empty store",
+                       *local, *found->has_dates);
   return std::nullopt;
 }
 

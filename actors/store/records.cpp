@@ -20,6 +20,10 @@ constexpr std::size_t record_bytes_max = 1 + sizeof(std::uint64_t) + row_value_b
 /// End of a header record that holds `export_totals`. No real header has these key hashes.
 constexpr std::string_view totals_magic = "kommander.totals\xff\xff\xff\xff\xff\xff\xff\xff";
 
+/// Totals with this size hold `store_rules::deadlines_are_dates` in place of a digest. Release 0.10 skips no other kind
+/// of item: it leaves totals out of all digests, and keeps only the latest ones.
+constexpr std::uint64_t dates_choice_size = UINT64_MAX;
+
 std::uint64_t pack_item(std::string& to, item_kind kind, std::string_view key, std::string_view head,
                         std::string_view value) {
   auto size = head.size() + value.size();
@@ -35,6 +39,8 @@ bool parse_item(unpacked_export& to, item_kind kind, std::string_view key, const
     to.header = {std::string{key}, {}}; // the real one follows
     to.tally.declared = {read_big_endian<std::uint64_t>(record.view()),
                          read_big_endian<std::uint64_t>(record.view().substr(8))};
+    if (to.tally.declared->size == dates_choice_size)
+      to.has_dates = to.tally.declared->digest != 0;
     return true;
   }
   to.tally.counted.digest += record_digest(key, record.view());
@@ -70,7 +76,7 @@ std::string row_body::head() const {
 }
 
 std::uint64_t row_body::size_at(std::string_view row_key) const {
-  return row_key.size() - hash_bytes + value.size() + row_overhead_bytes;
+  return row_size(row_key, value.size());
 }
 
 row row_body::at(std::string_view row_key) const {
@@ -100,7 +106,9 @@ time_span deadline_of(std::string_view key) {
 }
 
 std::string name_index_lower_bound(std::string_view name) {
+  constexpr std::size_t spare_bytes = 16; // for a few escapes, and for what `name_key` appends
   auto key = concat_key(table::names);
+  key.reserve(name.size() + spare_bytes);
   for (auto next : name) {
     key += next;
     if (next == '\0')
@@ -110,8 +118,9 @@ std::string name_index_lower_bound(std::string_view name) {
 }
 
 std::string name_key(std::string_view row_key) {
-  return concat_key(name_index_lower_bound(row_key.substr(hash_bytes)), std::uint16_t{0},
-                    row_key.substr(0, hash_bytes));
+  auto key = name_index_lower_bound(row_key.substr(hash_bytes));
+  key += concat_key(std::uint16_t{0}, row_key.substr(0, hash_bytes));
+  return key;
 }
 
 std::string row_key_of(std::string_view key) {
@@ -160,6 +169,10 @@ std::uint64_t pack_totals(std::string& to, export_totals totals, const export_he
   pack_item(to, item_kind::header, header.rules, concat_key(totals.size, totals.digest + digest), totals_magic);
   to += after;
   return digest;
+}
+
+void pack_dates_choice(std::string& to, std::string_view rules, bool has_dates) {
+  pack_item(to, item_kind::header, rules, concat_key(dates_choice_size, std::uint64_t{has_dates}), totals_magic);
 }
 
 std::optional<std::string> export_tally::mismatch() const {

@@ -17,7 +17,14 @@ namespace kommander::row_storage {
 /// Concatenates key parts. Numbers are big-endian, so RocksDB sorts them numerically.
 template <class... Parts>
 std::string concat_key(const Parts&... parts) {
+  auto size_of = [](const auto& part) {
+    if constexpr (std::is_convertible_v<decltype(part), std::string_view>)
+      return std::string_view{part}.size();
+    else
+      return sizeof(part);
+  };
   std::string result;
+  result.reserve((size_of(parts) + ...));
   auto add = [&result](const auto& part) {
     if constexpr (std::is_convertible_v<decltype(part), std::string_view>)
       result += part;
@@ -56,6 +63,10 @@ inline std::uint32_t key_hash_of(std::string_view row_key) {
 
 /// Size charged to a row on top of its name and value.
 inline constexpr std::uint64_t row_overhead_bytes = 32;
+
+inline std::uint64_t row_size(std::string_view row_key, std::size_t value_bytes) {
+  return row_key.size() - hash_bytes + value_bytes + row_overhead_bytes;
+}
 
 /// Clamps to within 73,000 years, so that no conversion overflows.
 time_span clamp_deadline(time_span deadline);
@@ -119,6 +130,13 @@ struct latest_times {
 };
 KOMMANDER_FIELDS(latest_times, local, imported, imported_first, imported_last)
 
+/// Returns `store_rules::deadlines_are_dates`, or nothing if the rules use no deadlines.
+inline std::optional<bool> dates_choice(const store_rules& rules) {
+  if (!rules.on_deadline && !rules.deadlines_are_dates)
+    return std::nullopt;
+  return rules.deadlines_are_dates;
+}
+
 /// Starts a snapshot, and each chunk of a range.
 struct export_header {
   std::string rules;
@@ -140,6 +158,9 @@ std::uint64_t pack_row(std::string& to, std::string_view row_key, const std::opt
 /// Appends the totals and a header. Returns the header's share of the digest, which it also adds to the totals.
 std::uint64_t pack_totals(std::string& to, export_totals totals, const export_header& header);
 
+/// Appends the source's `store_rules::deadlines_are_dates`. The totals must follow.
+void pack_dates_choice(std::string& to, std::string_view rules, bool has_dates);
+
 /// A reader's running totals for an export.
 struct export_tally {
   export_totals counted;
@@ -154,6 +175,7 @@ struct unpacked_export {
   std::vector<std::pair<std::string, std::optional<row_body>>> rows; ///< By row key. Unset for a removal.
   bytes rest;                                                        ///< Start of an incomplete item.
   export_tally tally;
+  std::optional<bool> has_dates; ///< Set if these data include the item of `pack_dates_choice`.
 };
 
 /// Unset if the data is corrupt. `before` is the tally of a snapshot's earlier chunks.

@@ -30,16 +30,19 @@ row_changes::row_metadata row_changes::metadata_of(std::string_view row_key, con
            : row_metadata{};
 }
 
-row_changes::tracked_row& row_changes::track(const std::string& row_key, const std::optional<row_body>& stored) {
-  memory_usage_ += row_key.size() + tracked_row_bytes;
-  return rows_.try_emplace(row_key, tracked_row{metadata_of(row_key, stored)}).first->second;
+/// A row that is already tracked keeps its metadata.
+row_changes::row_map::iterator row_changes::track(std::string row_key, const row_metadata& stored) {
+  auto [tracked, is_new] = rows_.try_emplace(std::move(row_key), tracked_row{stored});
+  if (is_new)
+    memory_usage_ += tracked->first.size() + tracked_row_bytes;
+  return tracked;
 }
 
 std::optional<row_body> row_changes::get(const std::string& row_key) {
   if (auto known = rows_.find(row_key); known != rows_.end() && known->second.pending.is_set)
     return known->second.pending.body;
   auto stored = base_.read_row_body(row_key);
-  track(row_key, stored);
+  track(row_key, metadata_of(row_key, stored));
   return stored;
 }
 
@@ -63,15 +66,31 @@ void row_changes::iterate(const std::string& first, const std::string& end, cons
   visit_changes_before(end);
 }
 
-void row_changes::set(const std::string& row_key, std::optional<row_body> body) {
-  auto known = rows_.find(row_key);
-  auto& tracked = known != rows_.end() ? known->second : track(row_key, base_.read_row_body(row_key));
+void row_changes::replace(row_map::iterator tracked, std::optional<row_body> body) {
   memory_usage_ += body ? body->value.size() : 0;
-  undo_.emplace_back(&tracked, std::exchange(tracked.pending, change{true, std::move(body)}));
+  undo_.emplace_back(tracked, std::exchange(tracked->second.pending, change{true, std::move(body)}));
+}
+
+void row_changes::set(std::string row_key, std::optional<row_body> body) {
+  auto tracked = rows_.find(row_key);
+  if (tracked == rows_.end()) {
+    auto stored = metadata_of(row_key, base_.read_row_body(row_key));
+    tracked = track(std::move(row_key), stored);
+  }
+  replace(tracked, std::move(body));
+}
+
+void row_changes::set_blind(std::string row_key, row_body body, std::optional<replaced_row> before) {
+  row_metadata stated;
+  if (before) {
+    stated.size = static_cast<std::int64_t>(row_size(row_key, before->value_bytes));
+    stated.listed = before->listed;
+  }
+  replace(track(std::move(row_key), stated), std::move(body));
 }
 
 void row_changes::add_new_row(const std::string& row_key, row_body body) {
-  track(row_key, std::nullopt).pending = {true, std::move(body)};
+  track(row_key, {})->second.pending = {true, std::move(body)};
 }
 
 void row_changes::commit() noexcept {
@@ -79,21 +98,28 @@ void row_changes::commit() noexcept {
 }
 
 void row_changes::rollback() {
-  for (; !undo_.empty(); undo_.pop_back())
-    undo_.back().first->pending = std::move(undo_.back().second);
+  for (; !undo_.empty(); undo_.pop_back()) {
+    auto& [tracked, previous] = undo_.back();
+    if (previous.is_set)
+      tracked->second.pending = std::move(previous);
+    else
+      rows_.erase(tracked); // a rejected entry may have stated wrong metadata
+  }
 }
 
 change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules& rules) const {
   change_summary summary;
   const auto& prefix = base_.prefix;
   std::vector<std::pair<std::string, bool>> index_keys; // true: added
+  std::string key;                                      // reused, to save an allocation per record
+  summary.row_keys.reserve(rows_.size());
   for (const auto& [row_key, each] : rows_) {
     const auto& body = each.pending.body;
     const auto& before = each.stored;
     if (!each.pending.is_set || (!body && before.size == 0))
       continue;
     auto after = metadata_of(row_key, body);
-    auto key = concat_key(prefix, table::rows, row_key);
+    key.assign(prefix).append(concat_key(table::rows)).append(row_key);
     body ? put_body(batch, key, *body) : require_ok(batch.Delete(key));
     if (after.listed != before.listed)
       index_keys.emplace_back(name_key(row_key), after.listed);
@@ -118,8 +144,10 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
     summary.row_keys.emplace_back(row_key, after.size - before.size);
   }
   std::ranges::sort(index_keys); // RocksDB inserts a key much faster if it follows the previous one
-  for (const auto& [key, is_added] : index_keys)
-    require_ok(is_added ? batch.Put(prefix + key, {}) : batch.Delete(prefix + key));
+  for (const auto& [index_key, is_added] : index_keys) {
+    key.assign(prefix).append(index_key);
+    require_ok(is_added ? batch.Put(key, {}) : batch.Delete(key));
+  }
   return summary;
 }
 
@@ -164,14 +192,24 @@ void entry_writer::charge(std::size_t size) {
   enforce_size_limit("the changes of the entry have", changed_bytes_, entry_rows_bytes_max);
 }
 
-void entry_writer::put_in_queue(row next, std::uint8_t queue) {
+row_body entry_writer::admit(const row& next, std::uint8_t queue) {
   enforce_size_limit("the name of a row has", next.name.size(), row_name_bytes_max);
   enforce_size_limit("the value of a row has", next.value.size(), row_value_bytes_max);
   charge(next.name.size() + next.value.size());
-  row_body body{std::move(next.value), next.listed, {}, queue};
+  row_body body{next.value, next.listed, {}, queue};
   if (next.deadline)
     body.deadline = clamp_deadline(*next.deadline);
+  return body;
+}
+
+void entry_writer::put_in_queue(row next, std::uint8_t queue) {
+  auto body = admit(next, queue);
   track_disk_error([&] { changes_.set(concat_key(key_hash_, next.name), std::move(body)); });
+}
+
+void entry_writer::put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) {
+  auto body = admit(next, queue);
+  track_disk_error([&] { changes_.set_blind(concat_key(key_hash_, next.name), std::move(body), before); });
 }
 
 void entry_writer::erase(std::string_view name) {

@@ -27,12 +27,15 @@ public:
   void iterate(const std::string& first, const std::string& end, const body_visitor& visit) const;
 
   /// Replaces a row, or removes it if `body` is unset.
-  void set(const std::string& row_key, std::optional<row_body> body);
+  void set(std::string row_key, std::optional<row_body> body);
+
+  /// Replaces a row without reading it. `before` counts only if the row has not been read or changed here.
+  void set_blind(std::string row_key, row_body body, std::optional<replaced_row> before);
 
   /// Adds a row that is known not to exist, which saves a read.
   void add_new_row(const std::string& row_key, row_body body);
 
-  /// These keep or undo every `set` since either was last called.
+  /// These keep or undo every `set` and `set_blind` since either was last called.
   void commit() noexcept;
   void rollback();
 
@@ -63,12 +66,15 @@ private:
     change pending = {};
   };
 
+  using row_map = std::map<std::string, tracked_row, std::less<>>;
+
   static row_metadata metadata_of(std::string_view row_key, const std::optional<row_body>& body);
-  tracked_row& track(const std::string& row_key, const std::optional<row_body>& stored);
+  row_map::iterator track(std::string row_key, const row_metadata& stored);
+  void replace(row_map::iterator tracked, std::optional<row_body> body);
 
   slot base_;
-  std::map<std::string, tracked_row, std::less<>> rows_; ///< By row key.
-  std::vector<std::pair<tracked_row*, change>> undo_;
+  row_map rows_; ///< By row key.
+  std::vector<std::pair<row_map::iterator, change>> undo_;
   std::size_t memory_usage_ = 0;
 };
 
@@ -83,6 +89,7 @@ public:
   [[nodiscard]] std::optional<row> get(std::string_view name) const override;
   void scan(const name_range& names, const row_visitor& visit) const override;
   void put_in_queue(row next, std::uint8_t queue) override;
+  void put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) override;
   void erase(std::string_view name) override;
 
   void put(row next) override {
@@ -108,6 +115,9 @@ public:
 
 private:
   void charge(std::size_t size);
+
+  /// Enforces the limits, and returns the body to store.
+  row_body admit(const row& next, std::uint8_t queue);
 
   template <class Access>
   auto track_disk_error(Access access) const;

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <set>
 
+#include "kommander/detail/encoding.hpp"
+
 namespace kommander::row_storage {
 
 namespace {
@@ -11,26 +13,77 @@ namespace {
 /// Collects the rows whose group exceeds a limit.
 const std::string overflow_group;
 
-row_counts decode_counts(std::string_view encoded) {
-  return encoded.empty() ? row_counts{} : decode<row_counts>(encoded).value();
+/// Reads encoded `row_counts` in place. Each new row comes here, and `decode` would allocate for every group.
+template <class Visit>
+void for_each_count(std::string_view encoded, Visit visit) {
+  if (encoded.empty())
+    return;
+  auto in = byte_reader::borrowing(encoded);
+  for (auto groups = in.get_varint(); groups > 0; --groups) {
+    auto group = in.get_view();
+    visit(group, in.get_varint());
+  }
 }
 
-/// Returns the shortfall if the group has fewer rows.
-std::uint64_t subtract_rows(row_counts& from, const std::string& group, std::uint64_t rows) {
-  auto it = from.find(group);
-  if (it == from.end())
-    return rows;
-  auto taken = std::min(it->second, rows);
-  if ((it->second -= taken) == 0)
-    from.erase(it);
-  return rows - taken;
-}
+/// Edits the encoded counts of one bucket after another, and reuses its memory. It borrows all group names.
+class counts_editor {
+public:
+  void load(std::string_view encoded) {
+    counts_.clear();
+    for_each_count(encoded, [this](std::string_view group, std::uint64_t rows) { counts_.push_back({group, rows}); });
+  }
+
+  void add(std::string_view group, std::uint64_t rows) {
+    auto it = std::ranges::lower_bound(counts_, group, {}, &group_count::group);
+    if (it == counts_.end() || it->group != group)
+      it = counts_.insert(it, group_count{group, 0});
+    it->rows += rows;
+  }
+
+  /// Returns the shortfall if the group has fewer rows.
+  std::uint64_t subtract(std::string_view group, std::uint64_t rows) {
+    auto it = std::ranges::find(counts_, group, &group_count::group);
+    if (it == counts_.end())
+      return rows;
+    auto taken = std::min(it->rows, rows);
+    it->rows -= taken;
+    if (it->rows == 0)
+      counts_.erase(it);
+    return rows - taken;
+  }
+
+  /// Returns the new `bucket_content::counts`.
+  const std::string& finish() {
+    encoded_.clear();
+    byte_writer out{encoded_};
+    if (!counts_.empty())
+      out.put_varint(counts_.size());
+    for (const auto& [group, rows] : counts_) {
+      out.put_bytes(group);
+      out.put_varint(rows);
+    }
+    return encoded_;
+  }
+
+private:
+  struct group_count {
+    std::string_view group;
+    std::uint64_t rows = 0;
+  };
+
+  std::vector<group_count> counts_; ///< Sorted by group.
+  std::string encoded_;
+};
 
 void replace_counts(row_counts& sums, std::string_view before, std::string_view after) {
-  for (const auto& [group, rows] : decode_counts(after))
-    sums[group] += rows;
-  for (const auto& [group, rows] : decode_counts(before))
-    subtract_rows(sums, group, rows);
+  std::string name; // `row_counts` cannot look up a view
+  for_each_count(after, [&](std::string_view group, std::uint64_t rows) { sums[name.assign(group)] += rows; });
+  for_each_count(before, [&](std::string_view group, std::uint64_t rows) {
+    auto& sum = sums[name.assign(group)];
+    sum -= std::min(sum, rows);
+    if (sum == 0)
+      sums.erase(name);
+  });
 }
 
 } // namespace
@@ -47,7 +100,9 @@ void bucket_delta::count(const store_rules& rules, std::string_view name, bool l
   } catch (...) {
     group = overflow_group;
   }
-  rows[group.size() > row_group_bytes_max ? overflow_group : group] += change;
+  if (group.size() > row_group_bytes_max)
+    group = overflow_group;
+  rows[std::move(group)] += change;
 }
 
 bucket_list size_histogram::after(const size_changes& changes) const {
@@ -58,6 +113,8 @@ bucket_list size_histogram::after(const size_changes& changes) const {
     return counts_.size() + added.size() < row_groups_max && added.insert(group).second;
   };
   bucket_list changed;
+  changed.reserve(changes.size());
+  counts_editor counts;
   for (const auto& [bucket, delta] : changes) {
     if (delta.size == 0 && delta.rows.empty())
       continue;
@@ -67,14 +124,14 @@ bucket_list size_histogram::after(const size_changes& changes) const {
       next.counts.clear();
     if (next.size == 0 || delta.rows.empty())
       continue;
-    auto counts = decode_counts(next.counts);
+    counts.load(next.counts);
     for (const auto& [group, rows] : delta.rows) {
       if (auto number = static_cast<std::uint64_t>(std::abs(rows)); rows > 0)
-        counts[has_capacity_for(group) ? group : overflow_group] += number;
+        counts.add(has_capacity_for(group) ? group : overflow_group, number);
       else
-        subtract_rows(counts, overflow_group, subtract_rows(counts, group, number));
+        counts.subtract(overflow_group, counts.subtract(group, number));
     }
-    next.counts = counts.empty() ? std::string{} : std::string{encode(counts).view()};
+    next.counts = counts.finish();
   }
   return changed;
 }

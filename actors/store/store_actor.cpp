@@ -7,6 +7,7 @@
 
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/store/partition_store.hpp"
+#include "actors/store/sync_pacer.hpp"
 
 namespace kommander::row_storage {
 
@@ -288,7 +289,7 @@ private:
     } else if (due.kind == maintenance_task::remove_failed_files) {
       run_maintenance(&database::remove_failed_files, [](bool) {}); // after an error, the next start tries again
     } else if (sync_timer_delay_ && due.at == sync_timer_id_) {
-      start_sync();
+      on_sync_timer();
     }
   }
 
@@ -345,7 +346,20 @@ private:
     send(timer_relay_, schedule_wakeup{*delay, {++sync_timer_id_}});
   }
 
+  void on_sync_timer() {
+    const auto& db = shared_->db;
+    if (needs_db_resume_ || !waiting_for_space_.empty() || db.is_low_on_space())
+      return start_sync();
+    if (!has_dedicated_threads_) // a rate means nothing in virtual time
+      return start_sync();
+    if (!sync_pacer_.postpones(*sync_timer_delay_, db.unsynced_records()))
+      return start_sync();
+    sync_timer_delay_.reset();
+    schedule_sync();
+  }
+
   void start_sync() {
+    sync_pacer_ = {};
     sync_timer_delay_.reset();
     is_syncing_ = true;
     run_maintenance(&database::sync, [this](bool is_still_full) { end_sync(is_still_full); });
@@ -381,6 +395,7 @@ private:
   time_span resume_backoff_ = resume_backoff_min;
   std::optional<time_span> sync_timer_delay_; ///< Unset while no timer is pending.
   time_span sync_timer_id_{};                 ///< Older sync timers are ignored.
+  sync_pacer sync_pacer_;
 };
 
 } // namespace

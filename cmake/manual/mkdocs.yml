@@ -163,6 +163,8 @@ nav:
           - actors/durable/messages.md
           - actors/durable/waits.md
           - actors/durable/processor.md
+          - actors/durable/streams.md
+          - actors/durable/client/README.md
       - Write-ahead log:
           - wal/README.md
           - wal/segment/README.md

@@ -4,7 +4,7 @@
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/json.hpp"
 #include "actors/durable/admin/queries.hpp"
-#include "actors/durable/handler/actor_rows.hpp"
+#include "actors/durable/storage/actor_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
 

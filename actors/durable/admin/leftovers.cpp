@@ -4,7 +4,6 @@
 
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/queries.hpp"
-#include "actors/durable/handler/actor_batch.hpp"
 
 namespace kommander::durable {
 
@@ -94,14 +93,14 @@ std::optional<row_change> redact_history(const row& stored) {
 } // namespace
 
 std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
+  if (kind_of(name) == row_kind::receipts || kind_of(name) == row_kind::receipt) { // they have responses
+    auto stored = rows.get(name);
+    return stored ? hash64(unpack_guarded(stored->value).content.view()) : 0;
+  }
   auto parts = parse_name(name);
   if (!parts)
     return 0;
   switch (parts->kind) {
-    case row_kind::receipt: { // it has responses
-      auto receipt = rows.get(name);
-      return receipt ? hash64(unpack_guarded(receipt->value).content.view()) : 0;
-    }
     case row_kind::record: return digest_of_record(rows, parts->actor);
     // The record may have no deadline until these two kinds are gone.
     case row_kind::garbage: return rows.get(name) || digest_of_record(rows, parts->actor) != 0;

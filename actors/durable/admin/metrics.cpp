@@ -12,6 +12,9 @@ namespace {
 /// A handler that runs longer is reported as a problem.
 constexpr std::chrono::seconds slow_handler_threshold{10};
 
+/// A type that has been short of handler threads for this long is reported as a problem.
+constexpr std::chrono::seconds saturated_type_threshold{3};
+
 /// Accepted work that has waited this long is reported as a problem.
 constexpr std::chrono::seconds backlog_age_threshold{30};
 
@@ -224,6 +227,20 @@ void add_supervision(const supervisor& supervision, application_report& to) {
   add_abandoned_threads(abandoned, supervision.limits.abandoned_threads_max, to);
 }
 
+void add_saturated_types(const host_metrics::snapshot& live, std::chrono::steady_clock::time_point now,
+                         std::vector<reported_problem>& to) {
+  for (const auto& [type, share] : live.saturated_types) {
+    if (now - share.since < saturated_type_threshold)
+      continue;
+    auto text = fmt::format("Its actors have been queuing for {} s, because the type has used up its share of the "
+                            "handler threads, currently {}.",
+                            (now - share.since) / std::chrono::seconds{1}, share.threads);
+    add_problem(to, finding_code::handler_slow, "Waiting handlers of " + type, text,
+                "Start with the type that holds the most threads: move its blocking work into an effect, or spread its "
+                "timers over time. To stop it meanwhile: kommanderctl actor suspend TYPE");
+  }
+}
+
 /// Links no actor, because running at the time of a kill proves nothing.
 void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point now,
                std::vector<reported_problem>& to) {
@@ -266,6 +283,17 @@ void add_outdated_release(const host_metrics::snapshot& live, std::chrono::stead
   added.faults = {fault_id(fault_kind::outdated_release)};
   if (live.newer_states > 0)
     added.causes = {fault_id(fault_kind::newer_states)};
+}
+
+void add_unfinished_upgrade(const host_metrics::snapshot& live, std::vector<reported_problem>& to) {
+  if (live.awaiting_rules.empty())
+    return;
+  add_problem(
+    to, finding_code::handlers_stopped, "Unfinished upgrade",
+    fmt::format("This release serves no durable actors until all members have version {} of the state machine.",
+                rules_version),
+    "Start the new release on all members, and remove any that are lost. The finding upgrade_in_progress "
+    "names them. Or go back to the previous release on all nodes.");
 }
 
 row_error describe_dead_letter(const durable_id& owner, const dead_letter& dead) {
@@ -329,9 +357,11 @@ application_report build_report(const application& app, const host_metrics::snap
                                 std::chrono::steady_clock::time_point now) {
   application_report report{{empty_metric_table()}};
   add_supervision(*app.supervision, report);
+  add_saturated_types(live, now, report.problems);
   add_kills(app.supervision->kills(), now, report.problems);
   if (auto waiting = app.release->problem())
     report.problems.push_back(*std::move(waiting));
+  add_unfinished_upgrade(live, report.problems);
   add_outdated_release(live, now, report.problems);
   for (const auto& [type, failed] : live.handler_failures) {
     if (now - failed.at >= handler_failure_window)

@@ -1,5 +1,6 @@
 #include "actors/durable/client/batcher_actor.hpp"
 
+#include <list>
 #include <mutex>
 
 #include "actors/common/actor_metrics.hpp"
@@ -23,17 +24,35 @@ failure client_stopped_error() {
                             "result of spawn_durable or connect_durable while its handles are in use"};
 }
 
+/// True if a node of an earlier release could not decode a bundle or an item. These texts are those of release 0.10.
+bool is_from_old_release(const failure& error) {
+  auto mentions = [&](std::string_view text) { return error.message.find(text) != std::string::npos; };
+  if (error.code == status::invalid_argument)
+    return mentions("cannot decode request_batch") && mentions("this release knows only");
+  // A client port takes a batch that it cannot decode for raw access, which a batcher never asks for.
+  return error.code == status::unauthorized && mentions("workers beneath durable actors");
+}
+
+failure old_release_error() {
+  return {status::no_worker,
+          "a node runs Kommander 0.10 or earlier, and cannot read the requests of this client: upgrade all nodes"};
+}
+
+struct submission_burst;
+
 /// Terminates a batcher's handles. The batcher and the requests in its mailbox share it, so that the monitors of a
 /// handle see the down message after all responses.
 struct handle_registry {
   ~handle_registry() {
-    for (const auto& [id, weak] : handles)
+    for (const auto& weak : handles)
       if (auto handle = caf::actor_cast<caf::strong_actor_ptr>(weak))
         cafx::end_relay(handle);
   }
 
   std::mutex mutex;
-  std::map<caf::actor_id, caf::weak_actor_ptr> handles;
+  std::vector<caf::weak_actor_ptr> handles;
+  std::vector<std::size_t> free_positions; ///< In `handles`.
+  std::weak_ptr<submission_burst> unread;  ///< New requests join it until the batcher reads it.
 };
 
 /// Links a caller to its wait, which starts only after the first response.
@@ -56,14 +75,21 @@ struct submission {
       wait.callback(client_stopped_error());
   }
 
-  std::shared_ptr<handle_registry> registry;
   wait_request wait;
-  std::shared_ptr<wait_link> link; ///< Null if the caller cannot cancel.
-  caf::actor_clock::time_point submitted_at = {};
+  std::shared_ptr<wait_link> link;                ///< Null if the caller cannot cancel.
+  caf::actor_clock::time_point submitted_at = {}; ///< When its burst began.
+  time_point read_at = {};
+};
+
+/// Requests that share one message to the batcher.
+struct submission_burst {
+  std::shared_ptr<handle_registry> registry; ///< Its mutex guards `requests`, which it must outlive.
+  std::list<submission> requests;
+  caf::actor_clock::time_point started_at = {};
 };
 
 struct submit_request {
-  std::shared_ptr<submission> request;
+  std::shared_ptr<submission_burst> burst;
 };
 
 /// From the batcher to itself, behind a burst of requests.
@@ -92,8 +118,10 @@ using batcher_handle = cafx::typed<void(submit_request), void(flush_requests), v
 /// Timers are kept short because CAF cannot cancel them, and a pending one keeps an idle batcher alive.
 constexpr millis timer_delay_max{100};
 
-/// With this many bundles in flight, new requests wait up to a millisecond for others to share theirs.
-constexpr std::size_t eager_bundles_max = 8;
+/// How long an attempt may wait for its partition's window. The share of its timeout is less than half of the core's
+/// grace period, so no request expires with an unknown outcome because it was held back.
+constexpr millis hold_time_max{4};
+constexpr int hold_timeout_divisor = 16;
 
 class batcher_impl final : public batcher_handle::base {
 public:
@@ -119,7 +147,7 @@ public:
     else
       send(this, flush_requests{}); // makes the actor quit
     return {
-      [this](const submit_request& message) { on_request(message.request); },
+      [this](const submit_request& message) { on_burst(*message.burst); },
       [this](const wait_signal& signal) {
         signal.cancels ? waits_.cancel(signal.link->id) : waits_.resume(signal.link->id);
         schedule_flush();
@@ -136,6 +164,10 @@ public:
   }
 
   void on_exit() override {
+    for (const auto& unsent : bundler_.take())
+      for (const auto& attempt : unsent.tags)
+        if (attempt.id != 0)
+          core_.on_response(attempt.actor, attempt.id, client_stopped_error(), now_);
     core_.stop();
     waits_.stop();
     registry_.reset();
@@ -152,34 +184,56 @@ private:
   }
 
   /// A lone request leaves at once. A burst is collected first, so that it can share a batch.
-  void on_request(const std::shared_ptr<submission>& next) {
+  void on_burst(submission_burst& burst) {
     if (!running_source())
       return quit();
-    auto at = now();
-    auto on_first = [this, next, at](failure_or<bytes> first) {
-      if (metrics_ && next->wait.limit) // a watch has no latency
-        metrics_->of(next->wait.actor.type, next->wait.content.message.type)
-          .at_caller.record(metric_outcome_of(first ? status::success : first.error().code),
-                            clock().now() - next->submitted_at);
-      auto id = waits_.add(std::exchange(next->wait, {}), std::move(first), at, now());
-      if (!next->link)
-        return;
-      next->link->id = id;
-      if (std::unique_lock lock{next->link->mutex}; next->link->is_cancelled)
-        lock.unlock(), waits_.cancel(id);
+    {
+      std::lock_guard guard{registry_->mutex};
+      registry_->unread.reset();
+    }
+    read_clock();
+    while (!burst.requests.empty()) {
+      auto next = burst.requests.begin();
+      submissions_.splice(submissions_.end(), burst.requests, next);
+      next->submitted_at = burst.started_at;
+      next->read_at = now_;
+      on_request(next);
+    }
+    schedule_flush();
+  }
+
+  void on_request(std::list<submission>::iterator next) {
+    // These captures fit into a `std::function` without an allocation.
+    auto on_first = [this, next](failure_or<bytes> first) {
+      on_first_response(*next, std::move(first));
+      submissions_.erase(next);
     };
     // A watch over HTTP follows no earlier request. In the queue, it would escape its caller's limit and cancellation.
     if (!next->wait.limit && !next->wait.caller.empty())
       on_first(failure{status::not_yet, {}});
-    else if (!core_.add(next->wait.actor, next->wait.content, std::move(on_first), at, next->wait.schema))
-      rejections_->record(at);
-    schedule_flush();
+    else if (!core_.add(next->wait.actor, next->wait.content, on_first, now_, next->wait.schema))
+      rejections_->record(now_);
+  }
+
+  void on_first_response(submission& next, failure_or<bytes> first) {
+    if (metrics_ && next.wait.limit) // a watch has no latency
+      metrics_->of(next.wait.actor.type, next.wait.content.message.type)
+        .at_caller.record(metric_outcome_of(first ? status::success : first.error().code),
+                          clock().now() - next.submitted_at);
+    auto id = waits_.add(std::move(next.wait), std::move(first), next.read_at, now_);
+    next.wait.callback = nullptr; // a moved-from function need not be empty
+    if (!next.link)
+      return;
+    next.link->id = id;
+    std::unique_lock lock{next.link->mutex};
+    auto is_cancelled = next.link->is_cancelled;
+    lock.unlock();
+    if (is_cancelled)
+      waits_.cancel(id);
   }
 
   void schedule_flush() {
-    if (bundles_in_flight_ >= eager_bundles_max)
-      set_timer(now() + millis{1});
-    else if (cafx::mailbox_is_empty(this))
+    if (cafx::mailbox_is_empty(this))
       advance();
     else if (!std::exchange(is_flush_pending_, true))
       send(this, flush_requests{});
@@ -189,54 +243,67 @@ private:
     auto source = running_source();
     if (!source)
       return quit();
-    for (auto& attempt : core_.take_attempts(now()))
-      bundler_.add(hash_of(attempt.actor), attempt.payload, attempt, attempt.is_retry);
-    for (auto& attempt : waits_.take_attempts(now()))
-      bundler_.add(hash_of(attempt.actor), attempt.payload, attempt);
-    for (auto& poll : waits_.take_polls(now()))
+    read_clock();
+    for (auto& attempt : core_.take_attempts(now_))
+      add_to_bundle(std::move(attempt));
+    for (auto& attempt : waits_.take_attempts(now_))
+      add_to_bundle(std::move(attempt));
+    for (auto& poll : waits_.take_polls(now_))
       send_task(source, poll.key_hash, poll.content, poll_time_max + std::chrono::seconds{2},
                 [this, sent = poll.content](const failure_or<bytes>& reply) {
-                  waits_.on_poll_response(sent, reply, now());
+                  read_clock();
+                  waits_.on_poll_response(sent, reply, now_);
                   advance();
                 });
-    for (auto& each : bundler_.take())
+    for (auto& each : bundler_.take_due(now_))
       send_bundle(source, std::move(each));
+    if (auto due = bundler_.next_due())
+      set_timer(*due);
     if (auto due = core_.next_due())
       set_timer(*due);
     if (auto due = waits_.next_due())
       set_timer(*due, poll_time_max);
   }
 
+  void add_to_bundle(batch_attempt&& attempt) {
+    auto key_hash = attempt.key_hash;
+    auto item = attempt.payload;
+    auto is_retry = attempt.is_retry;
+    auto send_by = now_ + std::min(hold_time_max, attempt.timeout / hold_timeout_divisor);
+    bundler_.add(key_hash, std::move(item), std::move(attempt), is_retry, send_by);
+  }
+
   void set_timer(time_point due, millis delay_max = timer_delay_max) {
     if (!timers_.empty() && *timers_.begin() <= due)
       return;
-    auto at = now();
-    auto delay = std::clamp(std::chrono::ceil<millis>(due - at), millis{0}, delay_max);
-    delayed_send(this, delay, batcher_timer{*timers_.insert(std::min<time_point>(due, at + delay)).first});
+    auto delay = std::clamp(std::chrono::ceil<millis>(due - now_), millis{0}, delay_max);
+    delayed_send(this, delay, batcher_timer{*timers_.insert(std::min<time_point>(due, now_ + delay)).first});
   }
 
   void on_response(const attempt_group& sent, failure_or<bytes> response) {
-    --bundles_in_flight_;
+    read_clock();
+    // Only a host that cannot read bundles rejects one.
+    if (!response && (response.error().code == status::rejected || is_from_old_release(response.error())))
+      response = old_release_error();
     auto source = running_source();
     if (!response && response.error().code == status::unauthorized && sent.tags.size() > 1 && source) {
+      bundler_.release(sent);
       for (const auto& each : sent.tags) // the port rejects a whole bundle for one forbidden message
-        send_bundle(source, {hash_of(each.actor), {{each.payload}}, {each}});
+        send_bundle(source, {each.key_hash, {{each.payload}}, {each}});
       return;
     }
-    if (!response && response.error().code == status::rejected) // only a host that cannot read bundles rejects one
-      response =
-        failure{status::no_worker,
-                "the leader runs Kommander 0.9, but this client needs 0.10 or later; upgrade the nodes to 0.10 first"};
-    bundler_.on_response(sent, response,
-                         [this, at = now()](const batch_attempt& attempt, const failure_or<bytes>& item) {
-                           attempt.id != 0 ? core_.on_response(attempt.actor, attempt.id, item, at)
-                                           : waits_.on_response(attempt.actor, item, at);
-                         });
+    bundler_.on_response(sent, response, [this](const batch_attempt& attempt, failure_or<bytes> item) {
+      if (!item && is_from_old_release(item.error()))
+        item = old_release_error();
+      if (attempt.id != 0)
+        core_.on_response(attempt.actor, attempt.id, item, now_);
+      else
+        waits_.on_response(attempt.actor, item, now_);
+    });
     advance();
   }
 
   void send_bundle(const caf::strong_actor_ptr& source, attempt_group next) {
-    ++bundles_in_flight_;
     host_task content{std::exchange(next.content, {})};
     auto key_hash = next.key_hash;
     auto timeout = std::ranges::min_element(next.tags, {}, &batch_attempt::timeout)->timeout;
@@ -253,17 +320,18 @@ private:
     call_host(*this, source, std::move(task), std::move(on_reply), limit);
   }
 
-  time_point now() {
-    return local_time(clock().now());
+  void read_clock() {
+    now_ = local_time(clock().now());
   }
 
   caf::weak_actor_ptr source_;
   std::shared_ptr<handle_registry> registry_;
   std::shared_ptr<actor_metrics> metrics_; ///< Exported if the source is a node in this process.
+  std::list<submission> submissions_;      ///< Those that wait for their first response.
   batcher_core core_;
   wait_core waits_;
   bundler<batch_attempt> bundler_;
-  std::size_t bundles_in_flight_ = 0;
+  time_point now_{}; ///< Shared by all requests of a burst or a bundle.
   std::set<time_point> timers_;
   bool is_flush_pending_ = false;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());
@@ -311,7 +379,29 @@ std::optional<failure> validate_request(const durable_id& to, const durable::act
   return std::nullopt;
 }
 
-void submit(const batcher_ptr& batcher, durable::wait_request next, std::shared_ptr<durable::wait_link> link = {}) {
+/// Only the first request of a burst costs a message.
+void join_burst(const request_batcher& batcher, std::list<durable::submission> requests) {
+  auto registry = batcher.registry.lock();
+  if (!registry)
+    return;                                         // the requests fail themselves
+  std::shared_ptr<durable::submission_burst> burst; // outlives the lock, because its destructor may run callbacks
+  {
+    std::lock_guard guard{registry->mutex};
+    burst = registry->unread.lock();
+    if (burst) {
+      burst->requests.splice(burst->requests.end(), requests);
+      return;
+    }
+    burst = std::make_shared<durable::submission_burst>();
+    burst->registry = registry;
+    burst->requests = std::move(requests);
+    burst->started_at = batcher.system.clock().now();
+    registry->unread = burst;
+  }
+  caf::anon_send(batcher.actor, durable::submit_request{std::move(burst)});
+}
+
+void submit(const batcher_ptr& batcher, durable::wait_request&& next, std::shared_ptr<durable::wait_link> link = {}) {
   if (auto allowed = cafx::may_send("a message through a handle"); !allowed)
     return next.callback(allowed.error());
   if (next.schema && !next.schema->content)
@@ -323,10 +413,10 @@ void submit(const batcher_ptr& batcher, durable::wait_request next, std::shared_
   if (next.limit)
     next.limit = std::clamp(*next.limit, durable::millis{0}, wait_time_max);
   next.content.trace = batcher->trace;
-  std::shared_ptr<durable::submission> request{
-    new durable::submission{batcher->registry.lock(), std::move(next), std::move(link)}};
-  request->submitted_at = batcher->system.clock().now();
-  caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
+  std::list<durable::submission> requests(1);
+  requests.front().wait = std::move(next);
+  requests.front().link = std::move(link);
+  join_burst(*batcher, std::move(requests));
 }
 
 void signal_wait(const caf::actor_addr& batcher, const std::shared_ptr<durable::wait_link>& link, bool cancels) {
@@ -371,9 +461,10 @@ public:
       schema_{std::move(schema)} {}
 
   ~handle_state() {
-    if (auto registry = batcher_->registry.lock()) {
+    if (auto registry = batcher_->registry.lock(); registry && position_) {
       std::lock_guard guard{registry->mutex};
-      registry->handles.erase(handle_id_);
+      registry->handles[*position_].reset();
+      registry->free_positions.push_back(*position_);
     }
   }
 
@@ -382,9 +473,15 @@ public:
     auto registry = batcher_->registry.lock();
     if (!registry)
       return cafx::end_relay(handle);
-    handle_id_ = handle->id();
     std::lock_guard guard{registry->mutex};
-    registry->handles.emplace(handle_id_, caf::weak_actor_ptr{handle.get()});
+    if (registry->free_positions.empty()) {
+      position_ = registry->handles.size();
+      registry->handles.emplace_back();
+    } else {
+      position_ = registry->free_positions.back();
+      registry->free_positions.pop_back();
+    }
+    registry->handles[*position_] = caf::weak_actor_ptr{handle.get()};
   }
 
   bool try_send(cafx::message_content& content, const cafx::reply_route& reply_to) const {
@@ -460,7 +557,7 @@ private:
   std::optional<std::string> key_;
   std::span<const handle_message> messages_;
   client_schema_ptr schema_;
-  caf::actor_id handle_id_ = 0;
+  std::optional<std::size_t> position_; ///< In the registry.
 };
 
 } // namespace

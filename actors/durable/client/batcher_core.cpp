@@ -57,7 +57,8 @@ std::string describe_cause(const std::optional<failure>& cause) {
 
 batcher_core::batcher_core(batcher_options options)
   : options_{options},
-    response_grace_period_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})} {}
+    response_grace_period_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})},
+    queues_{0, seeded_hash{options.id}} {}
 
 bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now,
                        detail::client_schema_ptr schema) {
@@ -65,7 +66,8 @@ bool batcher_core::add(const durable_id& actor, actor_request request, request_c
               + (request.key ? request.key->size() : 0) + (request.trace ? sizeof request.trace : 0);
   auto known = queues_.find(actor);
   auto is_backlogged = known != queues_.end() && known->second.requests.size() >= backlogged_requests_min;
-  auto gate_key = is_backlogged ? ~std::uint64_t{hash_of(actor)} : detail::flow_of_key(hash_of(actor));
+  auto key_hash = known != queues_.end() ? known->second.key_hash : hash_of(actor);
+  auto gate_key = is_backlogged ? ~std::uint64_t{key_hash} : detail::flow_of_key(key_hash);
   auto share = [&](std::size_t limit) { return is_backlogged ? limit - limit / 8 : limit; };
   if (overload_gate_.rejects(now, gate_key) && options_.timeout < detail::shedding_exempt_timeout) {
     callback(failure{status::proposal_queue_full, overload_gate_.explain("the cluster"), overload_gate_.retry_after()});
@@ -85,26 +87,29 @@ bool batcher_core::add(const durable_id& actor, actor_request request, request_c
   overload_gate_.entered(now, gate_key);
   pending_request_count_ += 1;
   pending_request_bytes_ += size;
-  auto [it, is_new] = queues_.try_emplace(actor);
-  it->second.requests.push_back({std::move(request), std::move(callback),
-                                 now + options_.timeout - response_grace_period_, size, gate_key, std::move(schema)});
-  if (is_new) {
-    it->second.retry_at = now;
-    schedule(it);
+  if (known == queues_.end()) {
+    known = queues_.try_emplace(actor).first;
+    auto& queue = known->second;
+    queue.actor = &known->first;
+    queue.key_hash = key_hash;
+    queue.retry_at = now;
+    queue.due = queues_by_due_time_.emplace(now, &queue);
   }
+  auto expires = now + options_.timeout - response_grace_period_;
+  known->second.requests.push_back(
+    {std::move(request), std::move(callback), expires, size, gate_key, std::move(schema)});
   return true;
 }
 
 std::vector<batch_attempt> batcher_core::take_attempts(time_point now) {
   std::vector<batch_attempt> attempts;
   while (!queues_by_due_time_.empty() && queues_by_due_time_.begin()->first <= now) {
-    auto it = queues_.find(queues_by_due_time_.begin()->second);
-    auto& queue = it->second;
-    parked_.erase({queue.parked_as, it->first});
+    auto& queue = *queues_by_due_time_.begin()->second;
+    unpark(queue);
     expire(queue, now);
     if (!queue.requests.empty() && queue.attempt == 0 && queue.retry_at <= now)
-      attempts.push_back(begin_attempt(it->first, queue, now));
-    schedule(it);
+      attempts.push_back(begin_attempt(queue, now));
+    schedule(queue);
   }
   return attempts;
 }
@@ -113,22 +118,41 @@ std::optional<time_point> batcher_core::next_due() const {
   return queues_by_due_time_.empty() ? std::nullopt : std::optional{queues_by_due_time_.begin()->first};
 }
 
-void batcher_core::schedule(queue_map::iterator it) {
-  auto& [actor, queue] = *it;
-  queues_by_due_time_.erase({queue.due, actor});
+void batcher_core::schedule(actor_queue& queue) {
+  auto entry = queues_by_due_time_.extract(queue.due);
   if (queue.requests.empty()) {
-    queues_.erase(it);
+    queues_.erase(queues_.find(*queue.actor));
     return;
   }
   auto expires = queue.requests.front().expires;
-  queue.due = queue.attempt != 0 ? expires + response_grace_period_ : std::min(queue.retry_at, expires);
-  queues_by_due_time_.emplace(queue.due, actor);
+  entry.key() = queue.attempt != 0 ? expires + response_grace_period_ : std::min(queue.retry_at, expires);
+  queue.due = queues_by_due_time_.insert(queues_by_due_time_.end(), std::move(entry));
+}
+
+void batcher_core::unpark(actor_queue& queue) {
+  if (queue.parked)
+    parked_.erase(*queue.parked);
+  queue.parked.reset();
 }
 
 // -- attempts ---------------------------------------------------------------------------------------------------------
 
-void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point now) {
-  request_batch next{actor, options_.id, ++last_batch_number_, {}, unknown_until_};
+std::uint32_t batcher_core::acquire_slot() {
+  if (free_slots_.empty())
+    return ++last_slot_;
+  auto slot = free_slots_.back();
+  free_slots_.pop_back();
+  return slot;
+}
+
+batcher_core::sealed_batch batcher_core::unseal(actor_queue& queue) {
+  free_slots_.push_back(queue.sealed->slot);
+  return *std::exchange(queue.sealed, std::nullopt);
+}
+
+void batcher_core::seal(actor_queue& queue, time_point now) {
+  request_batch next{*queue.actor, options_.id, ++last_batch_number_, {}, unknown_until_};
+  next.slot = acquire_slot();
   std::size_t size = 0;
   auto expires = now;
   const auto& schema = queue.requests.front().schema;
@@ -144,13 +168,13 @@ void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point 
     expires = each.expires;
   }
   next.deadline = std::chrono::ceil<millis>(expires.time_since_epoch() + options_.clock_offset) + deadline_margin;
-  queue.sealed = sealed_batch{{}, next.deadline, next.requests.size()};
+  queue.sealed = sealed_batch{{}, next.deadline, next.slot, next.requests.size()};
   queue.sealed->payload = encode(request_task{std::move(next)});
 }
 
-batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& queue, time_point now) {
+batch_attempt batcher_core::begin_attempt(actor_queue& queue, time_point now) {
   if (!queue.sealed)
-    seal(actor, queue, now);
+    seal(queue, now);
   auto base = exponential_backoff(attempt_timeout_min, attempt_timeout_max, queue.timeouts);
   auto timeout = std::chrono::ceil<millis>(attempt_timeout_for(base, queue.sealed->payload.size()));
   auto is_retry = queue.sealed->tracker.may_be_applied();
@@ -159,7 +183,7 @@ batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& 
       std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + response_grace_period_ / 2 - now));
   queue.sealed->tracker.begin_attempt(idempotence::deduplicated);
   queue.attempt = ++last_attempt_;
-  return {actor, queue.attempt, queue.sealed->payload, timeout, is_retry};
+  return {*queue.actor, queue.attempt, queue.sealed->payload, timeout, is_retry, queue.key_hash};
 }
 
 void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, const failure_or<bytes>& reply,
@@ -173,7 +197,7 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
   auto how = queue.sealed->tracker.on_result(attempt_status(reply, result));
   if (!reply && reply.error().code == status::unauthorized && !queue.sealed->tracker.may_be_applied()) {
     // The port rejects a whole batch for one forbidden message, which must not fail the others.
-    if (auto count = std::exchange(queue.sealed, std::nullopt)->pending; count > 1)
+    if (auto count = unseal(queue).pending; count > 1)
       queue.unbatched = count;
     else
       complete_first_request(queue, reply.error());
@@ -192,12 +216,13 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
   auto is_handled = result && result->code == request_batch_status::handled;
   if (!queue.requests.empty() && (result ? result->error.code : result.error().code) == status::proposal_queue_full) {
     queue.retry_at += backoff_per_parked_actor * std::min<std::ptrdiff_t>(std::ssize(parked_), 10'000);
-    parked_.emplace(queue.parked_as = queue.requests.front().expires, actor);
+    queue.parked = parked_.emplace(queue.requests.front().expires, &queue);
   }
-  schedule(it);
+  schedule(queue);
   if (is_handled && parked_.size() > parked_unreleased_max) {
-    auto next = queues_.find(parked_.extract(parked_.begin()).value().second);
-    next->second.retry_at = now;
+    auto& next = *parked_.begin()->second;
+    unpark(next);
+    next.retry_at = now;
     schedule(next);
   }
 }
@@ -218,7 +243,8 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
     auto is_uncertain = queue.sealed->tracker.may_be_applied();
     on_failure(queue, {status::errored, "the request deadline is out of range for the leader's clock"}, is_uncertain,
                now);
-    queue.sealed.reset();
+    if (queue.sealed)
+      unseal(queue);
     return;
   }
   if (const auto& schema = queue.requests.front().schema;
@@ -234,7 +260,7 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
 }
 
 void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now) {
-  auto handled = *std::exchange(queue.sealed, std::nullopt);
+  auto handled = unseal(queue);
   for (auto i = handled.expired; i < std::min(responses.size(), handled.expired + handled.pending); ++i)
     if (responses[i].code == status::success)
       complete_first_request(queue, std::move(responses[i].payload), now);
@@ -263,7 +289,7 @@ void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, 
     while (queue.sealed)
       abandon_first_request(queue, unknown);
   } else {
-    for (auto left = std::exchange(queue.sealed, std::nullopt)->pending; left > 0; --left)
+    for (auto left = unseal(queue).pending; left > 0; --left)
       complete_first_request(queue, *queue.cause);
   }
 }
@@ -279,7 +305,8 @@ void batcher_core::expire(actor_queue& queue, time_point now) {
         queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
       continue;
     }
-    queue.sealed.reset(); // a retry would apply this request
+    if (queue.sealed)
+      unseal(queue); // a retry would apply this request
     if (queue.cause && outcome(queue.cause->code) == proposal_outcome::not_applied)
       complete_first_request(queue, failure{queue.cause->code, prefix + "is not applied: " + queue.cause->message,
                                             queue.cause->retry_after});
@@ -296,7 +323,7 @@ void batcher_core::abandon_first_request(actor_queue& queue, const failure& erro
   if (--queue.sealed->pending > 0)
     return;
   unknown_until_ = std::max(unknown_until_, queue.sealed->deadline);
-  queue.sealed.reset();
+  unseal(queue);
   queue.attempt = 0;
 }
 
@@ -317,7 +344,8 @@ void batcher_core::complete_first_request(actor_queue& queue, failure_or<bytes> 
 }
 
 void batcher_core::stop() {
-  for (auto& [actor, queue] : queues_) {
+  for (const auto& entry : queues_by_due_time_) {
+    auto& queue = *entry.second;
     while (queue.sealed && queue.sealed->tracker.may_be_applied())
       abandon_first_request(queue,
                             {status::replication_failed, "the node or client has ended, so the outcome is unknown"});

@@ -6,11 +6,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -37,12 +38,15 @@ struct batch_attempt {
   std::uint64_t id = 0; ///< 0 for an attempt of the `wait_core`.
   bytes payload = {};   ///< A `host_task` with the batch.
   millis timeout = {};
-  bool is_retry = false; ///< True if an earlier attempt may have reached the actor.
+  bool is_retry = false;      ///< True if an earlier attempt may have reached the actor.
+  std::uint32_t key_hash = 0; ///< `hash_of(actor)`.
 };
 
 class batcher_core {
 public:
   explicit batcher_core(batcher_options options);
+  batcher_core(const batcher_core&) = delete;
+  batcher_core& operator=(const batcher_core&) = delete;
 
   /// Queues a request. Above a limit or under sustained overload, fails it at once and returns false.
   bool add(const durable_id& actor, actor_request request, request_callback callback, time_point now,
@@ -73,15 +77,23 @@ private:
   struct sealed_batch {
     bytes payload;
     millis deadline;
+    std::uint32_t slot = 0;
     std::size_t pending = 0; ///< Requests not yet completed. They are at the front of the queue.
     std::size_t expired = 0; ///< Abandoned requests, which precede them in the batch.
     retry_tracker tracker = {};
     bool has_schema = false;
   };
 
+  struct actor_queue;
+
+  /// Queues with equal times stay in insertion order, so nothing depends on addresses.
+  using queues_by_time = std::multimap<time_point, actor_queue*>;
+
   /// Pending requests to one actor.
   struct actor_queue {
-    std::deque<pending_request> requests;
+    const durable_id* actor = nullptr; ///< Its key in `queues_`.
+    std::uint32_t key_hash = 0;
+    std::list<pending_request> requests; ///< Usually one, for which a deque would allocate a whole block.
     std::optional<sealed_batch> sealed;
     std::uint64_t attempt = 0; ///< Attempt in flight, or 0.
     unsigned failures = 0;     ///< Attempts since the last progress.
@@ -89,14 +101,24 @@ private:
     std::size_t unbatched = 0; ///< This many leading requests must each be sent alone.
     std::optional<failure> cause;
     time_point retry_at{};
-    time_point parked_as{}; ///< Key in `parked_`, if it is there.
-    time_point due{};       ///< Key in `queues_by_due_time_`.
+    std::optional<queues_by_time::iterator> parked; ///< In `parked_`.
+    queues_by_time::iterator due;                   ///< In `queues_by_due_time_`.
   };
 
-  using queue_map = std::map<durable_id, actor_queue>;
+  struct seeded_hash {
+    std::uint64_t seed = 0; ///< Keeps callers from choosing names that share a bucket.
 
-  void seal(const durable_id& actor, actor_queue& queue, time_point now);
-  batch_attempt begin_attempt(const durable_id& actor, actor_queue& queue, time_point now);
+    std::size_t operator()(const durable_id& actor) const {
+      return (hash64(actor.name) + 31 * hash64(actor.type)) ^ seed;
+    }
+  };
+
+  std::uint32_t acquire_slot();
+  void seal(actor_queue& queue, time_point now);
+  /// Removes the queue's batch, which is never retried afterwards, and frees its slot.
+  sealed_batch unseal(actor_queue& queue);
+  void unpark(actor_queue& queue);
+  batch_attempt begin_attempt(actor_queue& queue, time_point now);
   void on_result(actor_queue& queue, request_batch_result& result, time_point now);
   void on_batch_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now);
   void on_failure(actor_queue& queue, failure error, bool is_final, time_point now);
@@ -106,16 +128,18 @@ private:
   /// `served_at` is when the actor responded, if it did.
   void complete_first_request(actor_queue& queue, failure_or<bytes> outcome, std::optional<time_point> served_at = {});
   /// Must follow every change to a queue. Removes the queue if it is empty.
-  void schedule(queue_map::iterator it);
+  void schedule(actor_queue& queue);
 
   batcher_options options_;
   time_span response_grace_period_;
-  queue_map queues_;
-  std::set<std::pair<time_point, durable_id>> queues_by_due_time_;
+  std::unordered_map<durable_id, actor_queue, seeded_hash> queues_;
+  queues_by_time queues_by_due_time_;
   /// Actors whose last attempt met a full queue, by the expiry of their first request. Each response releases one.
-  std::set<std::pair<time_point, durable_id>> parked_;
+  queues_by_time parked_;
   std::size_t pending_request_count_ = 0, pending_request_bytes_ = 0;
   std::uint64_t last_batch_number_ = 0, last_attempt_ = 0;
+  std::uint32_t last_slot_ = 0;
+  std::vector<std::uint32_t> free_slots_; ///< A stack, so that few slots stay in use after a burst.
   millis unknown_until_{0};
   std::set<std::uint64_t> sent_schemas_; ///< By digest.
   bool has_clock_sample_ = false;        ///< True once a host has reported its time.

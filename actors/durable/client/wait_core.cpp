@@ -186,7 +186,10 @@ std::vector<batch_attempt> wait_core::take_attempts(time_point now) {
     if (state.batch) {
       auto payload = encode(std::variant<request_batch>{*state.batch});
       auto timeout = exponential_backoff(reread_timeout, 8 * reread_timeout, state.failures / 4);
-      attempts.push_back({actor, 0, payload, std::chrono::ceil<millis>(attempt_timeout_for(timeout, payload.size()))});
+      attempts.push_back({.actor = actor,
+                          .payload = payload,
+                          .timeout = std::chrono::ceil<millis>(attempt_timeout_for(timeout, payload.size())),
+                          .key_hash = hash_of(actor)});
       state.is_in_flight = true;
       ++window_used_;
     }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/caf/blocking_pool.hpp"
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
 

@@ -5,7 +5,7 @@ namespace kommander::durable {
 
 namespace {
 
-/// Delay from a write set until its effects are retried, in case their host has stopped.
+/// Delay from a commit until its effects are retried, in case their host has stopped.
 constexpr millis effect_retry_delay = std::chrono::seconds{2};
 
 bool is_used_up(const effect_policy& policy, std::uint64_t failures) {

@@ -7,13 +7,18 @@ namespace kommander::durable {
 namespace {
 
 /// A batch starts no more handlers at this size. The last one may add its changes, the state, and its response twice.
-constexpr std::size_t write_set_bytes_target = std::size_t{256} << 10;
-static_assert(write_set_bytes_target + durable_outcome_bytes_max + durable_state_bytes_max
-                + 2 * durable_message_bytes_max
+constexpr std::size_t run_bytes_target = std::size_t{256} << 10;
+static_assert(run_bytes_target + durable_outcome_bytes_max + durable_state_bytes_max + 2 * durable_message_bytes_max
               < (std::size_t{4} << 20) - (std::size_t{128} << 10));
 
-/// A batch starts no more handlers after this time, so that its write set meets its deadline.
+/// A batch starts no more handlers after this time, so that the first results need not wait for the last.
 constexpr millis batch_time_max = std::chrono::seconds{1};
+
+/// How long after its creation a record is kept, even without a state.
+constexpr millis record_retention = std::chrono::minutes{1};
+
+/// Upper bound on the size of a record apart from its state and the actor's id.
+constexpr std::size_t record_overhead_bytes = 160;
 
 static_assert(handler_source_names.size() == static_cast<std::size_t>(history_source::event));
 
@@ -25,84 +30,101 @@ metric_outcome outcome_of_run(const actor_response& result) {
   return usual == metric_outcome::not_applied || usual == metric_outcome::unknown ? metric_outcome::failed : usual;
 }
 
+cached_record read_record(const host_context& context, const durable_id& actor) {
+  std::optional<row> stored;
+  context.read(hash_of(actor), [&](const key_rows& rows) { stored = rows.get(name_of(row_kind::record, actor)); });
+  if (!stored)
+    return {};
+  cached_record found{decode_row<actor_record>(stored->name, stored->value), std::nullopt};
+  if (stored->listed && !stored->deadline)
+    found.stored_bytes = stored->value.size();
+  return found;
+}
+
 /// Enters the store for each access rather than for a whole batch, so that a handler that hangs does not keep it open.
 class transient_rows final : public key_rows {
 public:
-  transient_rows(const host_context& context, const batch_job& job) : context_{context}, job_{job} {}
+  transient_rows(const host_context& context, const batch_job& job, std::uint64_t version)
+    : context_{context},
+      job_{job},
+      version_{version} {}
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override {
     std::optional<row> found;
-    read([&](const key_rows& rows) { found = rows.get(name); });
-    if (found && name.starts_with(static_cast<char>(row_kind::record)))
-      record_ = found->value;
+    auto changed = job_.uncommitted.find(name);
+    if (changed == job_.uncommitted.end())
+      read([&](const key_rows& rows) { found = rows.get(name); });
+    else if (const auto& change = changed->second; change.value)
+      found = row{change.name, *change.value, change.listed, change.deadline};
     return found;
   }
 
+  /// Yields only names and values, which is all that `actor_rows` uses.
   void scan(const name_range& names, const row_visitor& visit) const override {
-    read([&](const key_rows& rows) { rows.scan(names, visit); });
+    read([&](const key_rows& rows) {
+      scan_changed_rows(rows, job_.uncommitted, names.first, names.end,
+                        [&](const std::string& name, const bytes& value) {
+                          return visit({name, value});
+                        });
+    });
   }
 
 private:
   void read(const std::function<void(const key_rows&)>& reader) const {
-    supervisor::read_disk([&] { context_.read(key_hash_, reader); });
-    if (!job_.is_fenced)
-      return;
-    // Others may now change the actor, and rows that do not match its state could crash a correct handler.
-    bytes latest;
-    auto read_record = [&](const key_rows& rows) {
-      latest = rows.get(name_of(row_kind::record, job_.actor)).value_or(row{}).value;
-    };
-    supervisor::read_disk([&] { context_.read(key_hash_, read_record); });
-    if (latest != record_)
-      throw run_aborted{"the actor has changed under a fenced batch"};
+    supervisor::read_disk([&] {
+      context_.read(hash_of(job_.actor), reader);
+      // Others may now change the actor, and rows that do not match its state could crash a correct handler.
+      if (job_.is_fenced && read_record(context_, job_.actor).record.version != version_)
+        throw run_aborted{"the actor has changed under a fenced batch"};
+    });
   }
 
   const host_context& context_;
   const batch_job& job_;
-  std::uint32_t key_hash_ = hash_of(job_.actor);
-  mutable bytes record_;
+  std::uint64_t version_;
 };
 
 } // namespace
 
-actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job)
+actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record)
   : context_{context},
     job_{job},
     rows_{rows},
-    writes_{.record = rows_.name(row_kind::record), .deadline = started_at_ + write_set_ttl},
-    // A write set that expects no record may be built until this one's deadline, and then has its own TTL.
-    record_{
-      rows_.load<actor_record>(writes_.record).value_or(actor_record{.keep_until = writes_.deadline + write_set_ttl})},
+    record_{std::move(record)},
     handlers_{context, rows_, record_, outcome_.post_commit} {
-  writes_.before = outcome_.version = record_.version;
+  if (record_.version == 0)
+    record_.keep_until = started_at_ + record_retention;
 }
 
 batch_outcome actor_batch::run() {
   auto stamp = [this] { return record_.state_version + (record_.is_suspended ? 1 : 0); }; // versions are odd
   outcome_.stamp_before = stamp();
-  auto state_before = record_.state;
+  auto before = record_;
   for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
-    outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, **next));
+    outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, *next->content));
   handlers_.unload();
   outcome_.stamp_after = stamp();
-  if (rows_.size() != 0 || record_.state != state_before) {
-    write_record();
-    if (writes_.before != 0) // versions never recur, so even a very slow handler can still commit
-      writes_.deadline = now() + write_set_ttl;
-    writes_.deadline = std::min(writes_.deadline, request_deadline_);
-    outcome_.is_removal |= is_removal(state_before);
-    writes_.changes = rows_.take_changes();
-    outcome_.payload = encode(writes_);
-    for (const auto& each : writes_.changes) {
-      // The version check and the entry's key protect no other rows.
-      require_invariant(std::string_view{each.name}.substr(1).starts_with(std::string_view{writes_.record}.substr(1)),
-                        "a write set changes only the rows of its own actor");
-      outcome_.deadlines.add(each);
-      context_.counters->record_error(each);
-    }
-  }
   outcome_.is_suspended = record_.is_suspended;
+  if (rows_.size() != 0 || record_.state_version != before.state_version)
+    collect_changes(before);
   return std::move(outcome_);
+}
+
+void actor_batch::collect_changes(const actor_record& before) {
+  auto id = encode_id(job_.actor);
+  outcome_.is_removal |= is_removal(before.state);
+  outcome_.size += rows_.size() + id.size() + record_overhead_bytes + (record_.state ? record_.state->size() : 0);
+  outcome_.changes = rows_.take_changes();
+  for (const auto& [name, change] : outcome_.changes) {
+    require_invariant(std::string_view{name}.substr(1).starts_with(id), "a run changes only the rows of its own actor");
+    require_invariant(kind_of(name) != row_kind::record, "a record changes only through the cache");
+    context_.counters->record_error(change);
+  }
+  collect_local_messages(before);
+  if (!record_.state)
+    outcome_.deadlines.add({.name = rows_.name(row_kind::record), .deadline = std::max(record_.keep_until, now())});
+  record_.version = context_.new_version();
+  outcome_.record = std::move(record_);
 }
 
 millis actor_batch::now() const {
@@ -110,7 +132,7 @@ millis actor_batch::now() const {
 }
 
 bool actor_batch::is_full(std::size_t more) const noexcept {
-  return is_time_budget_spent_ || rows_.size() + more >= write_set_bytes_target;
+  return outcome_.duration > batch_time_max || rows_.size() + outcome_.size + more >= run_bytes_target;
 }
 
 actor_response actor_batch::run_handler(history_source source, const packed& message, std::optional<durable_id> sender,
@@ -132,7 +154,7 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
             std::chrono::round<std::chrono::microseconds>(std::chrono::steady_clock::now() - start));
   keep_span(std::move(span), result);
   record_input(source, message, sender, outcome, result);
-  is_time_budget_spent_ = now() > started_at_ + batch_time_max;
+  outcome_.duration = now() - started_at_;
   if (record_.state_version != version) // now, because the next handler may destroy the result
     recheck_asks();
   return result;
@@ -158,31 +180,23 @@ void actor_batch::keep_span(span_ptr span, const actor_response& result) {
   outcome_.spans.push_back(std::move(span));
 }
 
-/// Keeps a deadline that is still some way off, so that the deadline index rarely changes for a busy actor.
-void actor_batch::put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline) {
-  auto keeps_deadline = stored && stored->deadline > started_at_ + (deadline - started_at_) / 4;
-  rows_.put(std::move(name), std::move(value), keeps_deadline ? std::min(*stored->deadline, deadline) : deadline);
-}
-
-/// `destroy` always counts, because later write sets remove most of its rows.
+/// `destroy` always counts, because later runs remove most of its rows.
 bool actor_batch::is_removal(const std::optional<bytes>& state_before) const {
   if (state_before && !record_.state)
     return true;
-  return rows_.frees_space(state_before && record_.state->size() < state_before->size());
-}
-
-void actor_batch::write_record() {
-  writes_.after = record_.version = context_.random() | 1;
-  if (record_.state)
-    rows_.change({writes_.record, encode(record_), true});
-  else
-    rows_.put(writes_.record, encode(record_), std::max(record_.keep_until, now()));
+  return rows_.frees_space(state_before ? state_before->size() : 0, record_.state ? record_.state->size() : 0);
 }
 
 batch_outcome run_batch(const host_context& context, const batch_job& job) {
-  transient_rows stored{context, job};
+  std::optional<cached_record> loaded;
+  if (!job.cached)
+    loaded = read_record(context, job.actor);
+  const auto& record = (job.cached ? job.cached : loaded)->record;
+  transient_rows stored{context, job, record.version};
   actor_rows rows{stored, job.actor};
-  return actor_batch{context, rows, job}.run();
+  auto outcome = actor_batch{context, rows, job, record}.run();
+  outcome.loaded = std::move(loaded);
+  return outcome;
 }
 
 } // namespace kommander::durable

@@ -1,17 +1,20 @@
-/// A batch turns one actor's queued inputs into one write set. It reads the store and runs handlers, but writes
-/// nothing.
+/// One run of an actor: it turns queued inputs into changes. It reads the store and runs handlers, but writes nothing.
 #pragma once
 
 #include "actors/durable/handler/handler_invoker.hpp"
+#include "actors/durable/storage/receipts.hpp"
 
 namespace kommander::durable {
-
-/// How long a write set remains valid for appending.
-inline constexpr millis write_set_ttl = std::chrono::seconds{30};
 
 struct inbox_input {
   push content;
   bool is_fresh = false; ///< False if the push may be older than a removed receipt.
+};
+
+/// What one run has sent to one actor of its own partition. No push has carried these, and no earlier message is open.
+struct local_messages {
+  durable_id sender;
+  std::vector<envelope> envelopes = {};
 };
 
 /// A timer, effect or garbage row that may be due.
@@ -19,14 +22,33 @@ struct due_row {
   std::string name;
 };
 
-using actor_input =
-  std::variant<request_batch, inbox_input, due_row, effect_result, resolve_request, repair_actor, incident>;
+using actor_input = std::variant<request_batch, inbox_input, local_messages, due_row, effect_result, resolve_request,
+                                 repair_actor, incident>;
 using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response>;
+
+inline bool is_repair(const actor_input& input, repair_kind kind) {
+  return std::holds_alternative<repair_actor>(input) && std::get<repair_actor>(input).kind == kind;
+}
+
+struct cached_record {
+  actor_record record = {}; ///< The default if there is none.
+  /// Size of the row after all proposed batches, or 0 without one. Unset if it has no state, because a cleanup may then
+  /// remove it at any time.
+  std::optional<std::size_t> stored_bytes = 0;
+};
+
+struct job_input {
+  std::shared_ptr<const actor_input> content;
+  receipt_lookup known = {}; ///< For a request batch.
+};
 
 /// Everything that a batch needs from its host's state, as of its start.
 struct batch_job {
   durable_id actor;
-  std::vector<std::shared_ptr<const actor_input>> inputs;
+  std::vector<job_input> inputs;
+  std::optional<cached_record> cached; ///< Unset if the run must read the record.
+  change_map uncommitted;              ///< Changes of the actor's earlier runs, which the store may not have yet.
+  std::vector<receipt> uncommitted_receipts;
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
   millis host_started_at = {};
@@ -37,19 +59,32 @@ struct batch_job {
 };
 
 struct batch_outcome {
-  std::vector<input_result> results = {}; ///< One for each handled input, and at least one.
-  std::uint64_t version = 0;              ///< Record version that the batch read.
-  bytes payload = {};                     ///< The encoded write set. Empty if nothing changed.
-  bool needs_read_barrier = false; ///< Results must wait for the commit or, without a write set, for a read barrier.
+  std::vector<input_result> results = {};   ///< One for each handled input, and at least one.
+  std::optional<cached_record> loaded = {}; ///< The record before the run, unless it was cached.
+  std::optional<actor_record> record = {};  ///< Set if it or any other row has changed.
+  change_map changes = {};                  ///< Without the record.
+  std::vector<receipt> receipts = {};
+  std::vector<std::pair<durable_id, local_messages>> local = {}; ///< By receiver. They are also among the changes.
+  std::size_t size = 0; ///< Upper bound on what the run adds to a commit batch, in bytes.
+  millis duration = {};
+  bool needs_read_barrier = false; ///< Results must wait for the commit or, without changes, for a read barrier.
   earliest_deadlines deadlines = {};
   post_commit_actions post_commit = {};
-  bool is_removal = false;                         ///< True if the write set may use the disk reserve.
+  bool is_removal = false;                         ///< True if the changes may use the disk reserve.
   std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
   bool is_suspended = false;                       ///< Of the actor, after this batch.
   std::vector<span_ptr> spans = {}; ///< They stay open until the host knows whether the batch has committed.
+
+  [[nodiscard]] bool has_changes() const noexcept {
+    return record || !receipts.empty();
+  }
+
+  [[nodiscard]] bool needs_space() const noexcept {
+    return has_changes() && !is_removal;
+  }
 };
 
-/// Handles inputs from the front until the write set is large. Throws on a disk error.
+/// Handles inputs from the front until the changes are large. Throws on a disk error.
 batch_outcome run_batch(const host_context& context, const batch_job& job);
 
 /// Returns what the sender of a message learns from its handler.
@@ -58,7 +93,7 @@ call_outcome outcome_of(const actor_response& result);
 /// Implements `run_batch`, with one source file per kind of input.
 class actor_batch {
 public:
-  actor_batch(const host_context& context, actor_rows& rows, const batch_job& job);
+  actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record);
 
   batch_outcome run();
 
@@ -72,12 +107,15 @@ private:
                              const call_outcome& outcome = {}, const backlog* admission = nullptr);
   span_ptr begin_span(history_source source, const std::string& message, handler_kind kind);
   void keep_span(span_ptr span, const actor_response& result);
-  void put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline);
   [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
-  void write_record();
+  void collect_changes(const actor_record& before);
 
   // requests.cpp
   input_result handle(const request_batch& batch);
+  [[nodiscard]] std::optional<request_batch_result> find_earlier_result(const request_batch& batch,
+                                                                        const receipt_lookup& known) const;
+  void put_receipt_row(const request_batch& batch, request_receipt next);
+  void add_receipt(receipt added);
   [[nodiscard]] bool is_read(const actor_request& request) const;
   std::vector<actor_response> run_requests(const request_batch& batch);
   [[nodiscard]] std::uint64_t incarnation_id() const;
@@ -89,6 +127,10 @@ private:
 
   // inbox_dedup.cpp
   input_result handle(const inbox_input& input);
+  input_result handle(const local_messages& input);
+  push_result deliver_all(const durable_id& sender, const std::vector<envelope>& envelopes, std::uint64_t handled,
+                          std::optional<millis> check_at);
+  void collect_local_messages(const actor_record& before);
   void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
   std::string deliver(const durable_id& sender, const envelope& next);
   std::string deliver_returned(const durable_id& callee, const envelope& next);
@@ -143,15 +185,12 @@ private:
   millis started_at_ = now();
   actor_rows& rows_;
   batch_outcome outcome_;
-  write_set writes_;
   actor_record record_;
   handler_invoker handlers_;
-  millis request_deadline_ = millis::max(); ///< Earliest deadline of the request batches in the write set.
   const repair_actor* repair_ = nullptr;
   bool is_serving_ask_ = false;
   bool is_outbox_counted_ = false;
   std::optional<std::string> last_dead_letter_reason_; ///< Tells a retry that it has failed again.
-  bool is_time_budget_spent_ = false;
 };
 
 } // namespace kommander::durable

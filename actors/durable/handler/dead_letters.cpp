@@ -77,6 +77,7 @@ input_result actor_batch::handle(const resolve_request& input) {
     resume();
   } else if (parts.kind == row_kind::channel && discard) {
     rows_.erase(subject->name);
+    record_.has_purged = true;
     rows_.put(name, encode(channel_row{}), now());
   } else if (parts.kind == row_kind::effect && discard) {
     discard_effect(name, decode_row<effect_row>(name, *stored->value));

@@ -10,7 +10,7 @@ namespace kommander::durable {
 
 namespace {
 
-/// Maximum number of rows that `destroy` or `clear` removes in the handler's own write set.
+/// Maximum number of rows that `destroy` or `clear` removes in the handler's own run.
 constexpr std::size_t inline_erase_rows_max = 16;
 
 constexpr millis timer_period_min{10};
@@ -202,10 +202,10 @@ void handler_invoker::set_state(std::optional<bytes> state) {
   }
   record_.state = std::move(state);
   record_.layout.clear();
-  record_.state_version = context_.random() | 1;
+  record_.state_version = context_.new_version();
 }
 
-/// A write set is limited in size, so this leaves a garbage row for later write sets to remove the rest.
+/// A run is limited in size, so this leaves a garbage row for later runs to remove the rest.
 void handler_invoker::erase_lazily(const std::string& first, const std::string& end) {
   if (auto rest = rows_.erase_range_limited(first, end, inline_erase_rows_max))
     rows_.put(rows_.name(row_kind::garbage, encode_number(++record_.last_number)), encode(garbage_row{*rest, end}),

@@ -5,11 +5,11 @@
 #include <set>
 #include <thread>
 
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
 
-/// Work that the host starts once a batch's write set is committed. A row deadline retries each item.
+/// Work that the host starts once a run is committed. A row deadline retries each item.
 struct post_commit_actions {
   std::set<durable_id> receivers = {};            ///< Actors with messages waiting.
   std::map<std::string, effect_row> effects = {}; ///< By row name. One with an outcome must no longer start.
@@ -17,11 +17,6 @@ struct post_commit_actions {
 
 /// Truncates to 1,024 bytes.
 std::string truncate_reason(std::string reason);
-
-/// False if the handler has been rolled back, or has not run.
-inline bool is_applied(const actor_response& x) noexcept {
-  return x.code == status::success || x.code == status::accepted;
-}
 
 /// True if the input must wait for another release or a resumption.
 inline bool is_blocked(const actor_response& x) noexcept {

@@ -1,4 +1,4 @@
-// Records an actor's latest inputs, in the same write set as their changes.
+// Records an actor's latest inputs, in the same commit as their changes.
 #include "actors/durable/handler/actor_batch.hpp"
 
 namespace kommander::durable {

@@ -14,16 +14,55 @@ input_result actor_batch::handle(const inbox_input& input) {
   auto receipt = stored ? decode_row<inbox_receipt>(name, *stored->value).handled : message_position{};
   if (receipt.id != 0 && envelopes.front().position.number <= receipt.number)
     return push_result{}; // until the receipt has been checked
-  push_result result{receipt.number};
+  return deliver_all(sender, envelopes, receipt.number, stored ? stored->deadline : std::nullopt);
+}
+
+/// These were queued before their commit, and so before any push with them. There is no need to read the receipt.
+input_result actor_batch::handle(const local_messages& input) {
+  return deliver_all(input.sender, input.envelopes, 0, std::nullopt);
+}
+
+/// `handled` and `check_at` are the number and the deadline of the stored receipt.
+push_result actor_batch::deliver_all(const durable_id& sender, const std::vector<envelope>& envelopes,
+                                     std::uint64_t handled, std::optional<millis> check_at) {
+  push_result result{handled};
   for (auto next = envelopes.begin(); next != envelopes.end() && result.last_error.empty() && !is_full(); ++next) {
     if (next->position.number <= result.handled)
       continue;
     if (result.last_error = deliver(sender, *next); result.last_error.empty())
       result.handled = next->position.number;
   }
-  if (result.handled != receipt.number)
-    put_receipt(std::move(name), encode(inbox_receipt{{result.handled}}), stored, now() + receipt_check_delay);
+  if (result.handled == handled)
+    return result;
+  auto deadline = started_at_ + outcome_.duration + receipt_check_delay;
+  if (check_at > started_at_ + receipt_check_delay / 4) // so the deadline index rarely changes for a busy channel
+    deadline = std::min(deadline, *check_at);
+  rows_.put(rows_.name(row_kind::inbox, encode_id(sender)), encode(inbox_receipt{{result.handled}}), deadline);
   return result;
+}
+
+/// Selects the messages that may bypass their channel, because it had no others.
+void actor_batch::collect_local_messages(const actor_record& before) {
+  auto is_local = [&](const durable_id& receiver) { return context_.keys.contains(hash_of(receiver)); };
+  const auto& receivers = outcome_.post_commit.receivers;
+  if (record_.has_purged || std::ranges::none_of(receivers, is_local))
+    return;
+  auto was_empty = before.outbox_messages == 0 || !rows_.had_row(rows_.name(row_kind::outbox));
+  if (was_empty && !is_outbox_counted_) { // saves the next run that scan
+    record_.outbox_messages -= before.outbox_messages;
+    record_.outbox_bytes -= before.outbox_bytes;
+  }
+  for (const auto& receiver : receivers) {
+    auto prefix = rows_.name(row_kind::outbox, encode_id(receiver));
+    if (!is_local(receiver) || (!was_empty && rows_.had_row(prefix)))
+      continue;
+    local_messages found{job_.actor};
+    auto next = outcome_.changes.lower_bound(prefix);
+    for (; next != outcome_.changes.end() && next->first.starts_with(prefix); ++next)
+      found.envelopes.push_back(decode_row<envelope>(next->first, next->second.value.value()));
+    require_invariant(!found.envelopes.empty(), "each receiver of a run has a message");
+    outcome_.local.emplace_back(receiver, std::move(found));
+  }
 }
 
 void actor_batch::post(const durable_id& to, packed message, std::uint64_t ask, std::optional<call_outcome> outcome) {

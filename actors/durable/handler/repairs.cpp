@@ -163,6 +163,7 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
   input.receiver ? rows_.scan_outbox(*input.receiver, 0, collect) : rows_.scan(row_kind::outbox, collect);
   for (std::size_t i = 0; i < names.size(); ++i) {
     rows_.erase(names[i]);
+    record_.has_purged = true;
     if (auto channel = rows_.channel_row_name(result.purged[i].receiver); rows_.get(channel))
       rows_.put(channel, encode(channel_row{}), now());
   }

@@ -11,15 +11,10 @@ input_result actor_batch::handle(const request_batch& batch) {
     outcome_.needs_read_barrier = true;
     return request_batch_result{request_batch_status::handled, now(), run_requests(batch)};
   }
-  auto name = rows_.name(row_kind::receipt, encode_number(batch.client_id));
-  auto stored = rows_.get(name);
-  auto receipt = stored ? decode_row<request_receipt>(name, *stored->value) : request_receipt{};
-  auto time = now(); // after the read: if a cleanup has just removed the receipt, its deadline has passed
-  if (stored && batch.number == receipt.number)
-    return request_batch_result{request_batch_status::handled, time, std::move(receipt.responses)};
-  if (stored && batch.number < receipt.number)
-    return request_batch_result{
-      request_batch_status::failed, time, {}, {status::errored, bytes{"a later batch has overtaken this one"}}};
+  const auto& known = job_.inputs[outcome_.results.size()].known;
+  if (auto earlier = find_earlier_result(batch, known))
+    return *std::move(earlier);
+  auto time = now(); // after the lookup: if the receipt has just expired, its deadline has passed
   if (time > batch.deadline || batch.deadline > time + deadline_lead_max)
     return request_batch_result{request_batch_status::bad_deadline, time};
   auto size_before = rows_.size();
@@ -31,11 +26,62 @@ input_result actor_batch::handle(const request_batch& batch) {
   if (is_settled && rows_.size() == size_before
       && std::ranges::all_of(batch.requests, [&](auto& x) { return is_read({x.message}); }))
     return result;
-  request_deadline_ = std::min(request_deadline_, batch.deadline);
-  auto until = std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
-  auto value = context_.with_expiry_guard(encode(request_receipt{batch.number, until, result.responses}), until - time);
-  put_receipt(std::move(name), std::move(value), stored, until);
+  auto unknown_until = std::min(batch.unknown_until, time + deadline_lead_max);
+  if (batch.slot == 0 || known.is_full) {
+    put_receipt_row(batch, {batch.number, std::max(batch.deadline, unknown_until), result.responses});
+    return result;
+  }
+  add_receipt({batch.client_id, batch.slot, batch.number, batch.deadline, result.responses, actor_slot(batch.actor)});
+  if (!is_settled) // the batch with the unknown outcome may be in any slot
+    add_receipt({batch.client_id, actor_slot(batch.actor), batch.number, unknown_until});
   return result;
+}
+
+/// Returns the result for a duplicate, or for a batch that a later one has overtaken.
+std::optional<request_batch_result> actor_batch::find_earlier_result(const request_batch& batch,
+                                                                     const receipt_lookup& known) const {
+  auto latest = known.number;
+  auto may_have_row = batch.slot == 0 || known.has_overflow;
+  // A duplicate of one of these joins its original instead of getting here.
+  for (const auto* receipts : {&job_.uncommitted_receipts, &outcome_.receipts}) {
+    for (const auto& each : *receipts) {
+      may_have_row |= each.slot == overflow_slot;
+      if (each.client_id == batch.client_id)
+        latest = std::max(latest, each.number);
+    }
+  }
+  std::optional<std::vector<actor_response>> responses;
+  if (!known.row.name.empty())
+    responses = read_responses(context_, known.row, batch);
+  if (auto stored =
+        may_have_row ? rows_.load<request_receipt>(rows_.receipt_row_name(batch.client_id)) : std::nullopt) {
+    latest = std::max(latest, stored->number);
+    if (stored->number == batch.number)
+      responses = std::move(stored->responses);
+  }
+  if (responses)
+    return request_batch_result{request_batch_status::handled, now(), *std::move(responses)};
+  if (latest < batch.number)
+    return std::nullopt;
+  return request_batch_result{
+    request_batch_status::failed, now(), {}, {status::errored, bytes{"a later batch has overtaken this one"}}};
+}
+
+void actor_batch::put_receipt_row(const request_batch& batch, request_receipt next) {
+  auto name = rows_.receipt_row_name(batch.client_id);
+  if (auto previous = rows_.load<request_receipt>(name))
+    next.keep_until = std::max(next.keep_until, previous->keep_until);
+  rows_.put(std::move(name), context_.with_expiry_guard(encode(next), next.keep_until - started_at_), next.keep_until);
+  if (batch.slot != 0)
+    add_receipt({.slot = overflow_slot, .keep_until = next.keep_until});
+}
+
+void actor_batch::add_receipt(receipt added) {
+  constexpr std::size_t receipt_overhead_bytes = 64, response_overhead_bytes = 8;
+  outcome_.size += receipt_overhead_bytes;
+  for (const auto& each : added.responses)
+    outcome_.size += response_overhead_bytes + each.payload.size();
+  outcome_.receipts.push_back(std::move(added));
 }
 
 bool actor_batch::is_read(const actor_request& request) const {
@@ -106,18 +152,15 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
 }
 
 bool actor_batch::is_outbox_full() {
-  auto has_capacity = [&] {
-    return record_.outbox_messages < outbox_messages_max && record_.outbox_bytes < outbox_bytes_max;
-  };
-  if (!has_capacity() && !std::exchange(is_outbox_counted_, true)) {
+  if (record_.is_outbox_at_limit() && !std::exchange(is_outbox_counted_, true)) {
     record_.outbox_messages = record_.outbox_bytes = 0;
     rows_.scan(row_kind::outbox, [&](const std::string&, const bytes& value) {
       ++record_.outbox_messages;
       record_.outbox_bytes += value.size();
-      return has_capacity();
+      return !record_.is_outbox_at_limit();
     });
   }
-  return !has_capacity();
+  return record_.is_outbox_at_limit();
 }
 
 actor_response actor_batch::admit(const actor_request& request) {

@@ -7,7 +7,7 @@
 #include <unordered_map>
 
 #include "actors/durable/bundler.hpp"
-#include "actors/durable/processor/cleanup.hpp"
+#include "actors/durable/storage/cleanup.hpp"
 
 namespace kommander::durable {
 

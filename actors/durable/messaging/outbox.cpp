@@ -19,7 +19,7 @@ constexpr std::size_t loads_max = 128, pushed_bytes_max = std::size_t{32} << 20;
 /// After this many failed pushes, a channel is reported as waiting.
 constexpr std::uint64_t failed_pushes_max = 4;
 
-/// How long the removal of an acknowledged message waits for a write set.
+/// How long the removal of an acknowledged message waits for a commit batch.
 constexpr millis removal_delay{100};
 
 } // namespace
@@ -114,7 +114,7 @@ void outbox::on_response(handle it, const failure_or<bytes>& response) {
   auto& head = it->second.head;
   bytes_in_flight_ -= std::exchange(head.payload, {}).size();
   auto result = response ? decode<push_result>(*response) : response.error();
-  // The removal must be later than the receiver's write set, or a backup could lose the message.
+  // The removal must be later than the receiver's commit batch, or a backup could lose the message.
   if (auto advanced = result ? io_.context->advance(result->time) : done{}; !advanced)
     result = advanced.error();
   it->second.is_pending = !result && result.error().code == status::pending;

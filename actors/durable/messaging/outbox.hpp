@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/durable/bundler.hpp"
-#include "actors/durable/processor/cleanup.hpp"
+#include "actors/durable/storage/cleanup.hpp"
 
 namespace kommander::durable {
 

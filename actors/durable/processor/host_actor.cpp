@@ -1,4 +1,4 @@
-// The host: the worker on a partition's leader. `host_state` makes the decisions, and its blocking work runs on a pool.
+// The host: the worker on a partition's leader. `processor` makes the decisions, and its blocking work runs on a pool.
 #include <atomic>
 
 #include "actors/common/entropy.hpp"
@@ -31,13 +31,13 @@ namespace {
 
 using host_actor = cafx::extended<worker_actor, void(effect_lost), void(host_wakeup), void(retry_time_query)>;
 
-// Threads per node: one pool for all handlers, and one for the hosts' own reads.
-constexpr std::size_t handler_threads_max = 64, internal_threads_max = 16;
-
-/// Limits for one `propose_batch`. A single write set may exceed the byte limit.
-constexpr std::size_t proposed_write_sets_max = 256, proposed_bytes_max = std::size_t{1} << 20;
+// Threads per node: one pool for all handlers, and one for the hosts' own reads. One actor type gets up to 64.
+constexpr std::size_t handler_threads_max = 96, internal_threads_max = 16;
 
 constexpr millis time_query_backoff{100};
+
+/// Every upgrade waits a moment for the rules version, which is not worth a finding.
+constexpr std::uint64_t unreported_time_queries = 10;
 
 /// Timeout of a call to another host, which responds within a second even if its actors are slow.
 constexpr millis call_timeout{3000};
@@ -132,6 +132,8 @@ private:
       if (!core_)
         start_core(*log_clock_, time.steady);
       has_rules_ = time.version >= rules_version;
+      if (++time_queries_ > unreported_time_queries)
+        resources_->counters->set_awaiting_rules(worker_.partition, !has_rules_);
       if (!has_rules_ || !resources_->app->release->is_open())
         delayed_send(this, time_query_backoff, retry_time_query{});
       flush();
@@ -155,12 +157,15 @@ private:
     context.steady = [node, origin = detail::steady_now(clock) - steady] {
       return std::chrono::floor<millis>(detail::steady_now(node()->log_clock) - origin);
     };
-    context.random = [unique = std::string{encode(std::pair{seed_, clock.now()}).view()},
-                      counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
-      return hash64(unique + encode_number(++*counter));
+    context.random = [seed = seed_, started = clock.now(), counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
+      std::array words{seed, started.time, started.node, ++*counter};
+      return hash64(std::string_view{reinterpret_cast<const char*>(words.data()), sizeof words});
+    };
+    context.cache_bytes = [total = resources_->app->cache_bytes, counters = resources_->counters] {
+      return total / std::max<std::size_t>(counters->hosted_partitions(), 1);
     };
     context.task_timeout = worker_.task_timeout;
-    core_ = std::make_unique<host_state>(std::move(context));
+    core_ = std::make_unique<processor>(std::move(context));
   }
 
   /// A burst of messages shares its jobs, proposals and bundles.
@@ -172,8 +177,33 @@ private:
   }
 
   void flush() {
-    if (!core_)
-      return;
+    if (core_)
+      call_core([this] { run_core(); });
+  }
+
+  /// A worker survives an exception in a task, but the core would be in an unknown state.
+  void call_core(const auto& step) {
+    try {
+      step();
+    } catch (const std::exception& error) {
+      stop_after({status::errored, error.what()});
+    }
+  }
+
+  void complete(const auto& completion_handler) {
+    call_core([&] {
+      completion_handler();
+      schedule_flush();
+    });
+  }
+
+  /// The node starts another host, which begins with an empty cache.
+  void stop_after(const failure& error) {
+    log_internal_error(worker_.partition, error.message);
+    quit(error_of(error));
+  }
+
+  void run_core() {
     auto is_accepted = resources_->app->release->is_open();
     if (is_serving_ && !is_accepted) // drops all queued work; the next host waits
       return quit(error_of({status::schema_conflict, "the cluster no longer accepts this release"}));
@@ -184,7 +214,8 @@ private:
       core_->on_task(task, payload);
     jobs_.split_slow_groups(now);
     auto output = core_->take_output();
-    propose_all(output.proposals);
+    for (auto& each : output.proposals)
+      send_proposal(std::move(each));
     for (auto& [kind, jobs] : output.jobs)
       jobs_.start(kind, std::move(jobs), now);
     for (auto& [task, response] : output.responses) {
@@ -194,6 +225,8 @@ private:
       else
         pending.mapped().deliver(error_of(response.error()));
     }
+    if (output.fatal_error)
+      return stop_after(*output.fatal_error);
     if (!output.readers.empty())
       await_barrier(std::move(output.readers));
     for (auto& each : output.calls)
@@ -219,50 +252,40 @@ private:
   }
 
   /// The pool takes its keys in turn, so accepted work does not queue behind requests, nor one partition behind another.
-  void run_on_pool(job_kind kind, std::function<void()> work, std::function<void()> on_done) {
+  void run_on_pool(job_kind kind, std::string_view type, std::function<void()> work, std::function<void()> on_done) {
     auto& pool = kind == job_kind::internal ? resources_->internal : *resources_->handlers;
+    auto share = kind == job_kind::internal ? std::string{} : std::string{type};
     pool.request(
-      *this, static_cast<char>(kind) + to_string(worker_.partition), std::move(work),
+      *this, static_cast<char>(kind) + to_string(worker_.partition) + ' ' + share, std::move(work),
       [this, on_done = std::move(on_done)](const caf::error& error) {
         if (error)
           return quit(error);
-        on_done();
-        schedule_flush();
+        complete(on_done);
       },
-      {}, services_);
+      {}, services_, share);
   }
 
-  void propose_all(std::vector<host_proposal>& all) {
-    for (auto next = all.begin(); next != all.end();) {
-      propose_batch proposal{.entries = {}, .forward = false};
-      std::vector<std::function<void(const failure&)>> callbacks;
-      for (std::size_t size = 0; next != all.end() && callbacks.size() < proposed_write_sets_max; ++next) {
-        if (size += next->payload.size(); size > proposed_bytes_max && !callbacks.empty())
-          break;
-        proposal.entries.push_back(
-          {next->type, std::move(next->payload), true, {}, request_key::of_hash(next->key_hash)});
-        callbacks.push_back(std::move(next->on_done));
-      }
-      detail::send_request(
-        *this, caf::actor_cast<caf::strong_actor_ptr>(worker_.log), caf::make_message(std::move(proposal)),
-        [this, callbacks = std::move(callbacks)](cafx::message_content* content, const caf::error& error) {
-          auto reply = content ? cafx::take<propose_batch_result>(*content) : std::nullopt;
-          auto is_complete = reply && reply->results.size() == callbacks.size();
-          for (std::size_t i = 0; i < callbacks.size(); ++i)
-            callbacks[i](is_complete ? failure_of(reply->results[i])
-                                     : failure{status::replication_failed, failure_of(error).message});
-          schedule_flush();
-        });
-    }
+  void send_proposal(host_proposal next) {
+    propose proposal{.type = next.type,
+                     .payloads = std::move(next.payload),
+                     .key = request_key::of_hash(worker_.keys.value_or(hash_range{}).last),
+                     .forward = false};
+    detail::send_request(
+      *this, caf::actor_cast<caf::strong_actor_ptr>(worker_.log), caf::make_message(std::move(proposal)),
+      [this, on_done = std::move(next.on_done)](cafx::message_content* content, const caf::error& error) {
+        auto result = content ? cafx::take<propose_result>(*content) : std::nullopt;
+        auto verdict = result ? failure_of(*result) : failure{status::replication_failed, failure_of(error).message};
+        if (result && result->code == status::success)
+          verdict = {status::success, std::string{result->response.view()}};
+        complete([&] { on_done(verdict); });
+      });
   }
 
   /// Calls `on_done` with the response or the error.
   template <class Handle, class Request, class Done>
   void send_request(const Handle& receiver, Request request, Done on_done) {
-    request_checked(*this, receiver, std::move(request), [this, then = std::move(on_done)](const auto& result) {
-      then(result);
-      this->schedule_flush();
-    });
+    request_checked(*this, receiver, std::move(request),
+                    [this, then = std::move(on_done)](const auto& result) { this->complete([&] { then(result); }); });
   }
 
   void await_barrier(decltype(host_output::readers) waiting) {
@@ -291,8 +314,9 @@ private:
   worker_context worker_;
   std::shared_ptr<host_resources> resources_;
   std::uint64_t seed_;
+  std::uint64_t time_queries_ = 0;
   std::optional<hybrid_clock> log_clock_;
-  std::unique_ptr<host_state> core_; ///< Null until both clocks have arrived.
+  std::unique_ptr<processor> core_; ///< Null until both clocks have arrived.
   job_runner jobs_{std::bind_front(&host_impl::run_on_pool, this)};
   std::vector<std::pair<task_id, bytes>> arrived_;
   std::set<millis> wakeups_;
@@ -319,6 +343,8 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
                           .dedicated_threads = setup.dedicated_threads}};
   };
   auto handlers = std::make_shared<blocking_pool>(pool_of(handler_threads_max, true));
+  if (setup.dedicated_threads) // the pool measures waits in real time
+    counters->set_handler_pool(handlers);
   auto effects = std::make_shared<blocking_pool>(pool_of(SIZE_MAX, true, 0)); // the executor bounds its threads
   auto resources = std::make_shared<host_resources>(host_resources{store, app, counters,
                                                                    spawn_effect_executor(node, *app, counters, effects),

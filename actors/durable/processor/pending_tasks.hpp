@@ -5,7 +5,7 @@
 #include <deque>
 #include <set>
 
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
 

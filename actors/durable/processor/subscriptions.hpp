@@ -1,10 +1,10 @@
-/// Tells clients which of their actors have changed, so that they repeat their waiting reads. waits.md has the protocol.
+/// Tells clients which of their actors have changed, so that they repeat their waiting reads. ../waits.md has the protocol.
 #pragma once
 
 #include <deque>
 #include <set>
 
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
 
@@ -19,7 +19,7 @@ public:
   /// Subscribes the client of a handled batch to the first change from `stamp`. Returns its session token or an error.
   actor_response subscribe(const request_batch& batch, std::uint64_t stamp);
 
-  /// Call it after every batch, because even a read may be the first to see the write set of a crashed host.
+  /// Call it when a run is complete.
   void observe(const durable_id& actor, std::uint64_t stamp);
 
   void on_poll(task_id task, const change_poll& poll);

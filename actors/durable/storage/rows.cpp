@@ -62,7 +62,27 @@ std::string encode_number(std::uint64_t number) {
 }
 
 std::string name_of(row_kind kind, const durable_id& actor, std::string_view suffix) {
-  return (static_cast<char>(kind) + encode_id(actor)).append(suffix);
+  std::string name;
+  name.reserve(3 + actor.type.size() + actor.name.size() + suffix.size());
+  name += static_cast<char>(kind);
+  name.append(actor.type).push_back('\0');
+  name.append(actor.name).push_back('\0');
+  name += suffix;
+  return name;
+}
+
+std::uint32_t hash_of_row(std::string_view name) {
+  auto type_end = name.find('\0', 1);
+  auto id_end = type_end == name.npos ? type_end : name.find('\0', type_end + 1);
+  return id_end == name.npos ? hash_of({}) : routing_value(name.substr(1, id_end));
+}
+
+shared_row_id last_batch_row(std::uint32_t last_hash) {
+  return {last_hash, std::string(1, static_cast<char>(row_kind::last_batch))};
+}
+
+shared_row_id receipts_row(std::uint32_t first_hash, std::uint64_t random) {
+  return {first_hash, static_cast<char>(row_kind::receipts) + encode_number(random)};
 }
 
 std::optional<row_name> parse_name(std::string_view name) {
@@ -85,7 +105,7 @@ std::uint64_t queue_position(std::string_view effect) {
 }
 
 due_queue queue_of(std::string_view name) {
-  switch (static_cast<row_kind>(name.empty() ? '\0' : name.front())) {
+  switch (kind_of(name)) {
     case row_kind::recheck:
     case row_kind::waiting_ask:
     case row_kind::timer: return due_queue::timers;

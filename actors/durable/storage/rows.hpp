@@ -14,6 +14,8 @@ namespace kommander::durable {
 
 enum class row_kind : char {
   record = 'a',       ///< No suffix: `actor_record`. Listed if it has a state.
+  last_batch = 'b',   ///< A shared row, without an actor: the id of the last applied `commit_batch`.
+  receipts = 'c',     ///< A shared row, with a random name instead of an actor: `receipt_row`.
   dead_letter = 'd',  ///< Time, number: `dead_letter`. Listed.
   effect = 'e',       ///< Number and, if ordered, queue position: `effect_row`. Listed after a failure.
   effect_queue = 'f', ///< Effect type: the row name of the last ordered effect.
@@ -33,6 +35,10 @@ enum class row_kind : char {
   recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
   waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
 };
+
+inline row_kind kind_of(std::string_view name) noexcept {
+  return static_cast<row_kind>(name.empty() ? '\0' : name.front());
+}
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
 enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry, suspensions };
@@ -63,6 +69,15 @@ std::optional<durable_id> consume_id(std::string_view& text);
 std::string encode_number(std::uint64_t number);
 
 std::string name_of(row_kind kind, const durable_id& actor, std::string_view suffix = {});
+
+/// Returns the key hash of the actor that owns the row.
+std::uint32_t hash_of_row(std::string_view name);
+
+/// It has the key of the partition's entries.
+shared_row_id last_batch_row(std::uint32_t last_hash);
+
+/// At the first hash of the partition, it concerns all of its keys.
+shared_row_id receipts_row(std::uint32_t first_hash, std::uint64_t random);
 
 /// Unset if the name is malformed.
 std::optional<row_name> parse_name(std::string_view name);
@@ -98,14 +113,14 @@ bytes pack_guarded(const guarded_value& value);
 guarded_value unpack_guarded(const bytes& stored);
 
 struct actor_record {
-  std::uint64_t version = 0;       ///< Random; changes with every write set.
+  std::uint64_t version = 0;       ///< Random; changes with every write. 0 if there is no record.
   std::optional<bytes> state = {}; ///< Unset if the actor does not exist and the record only protects other rows.
   std::uint64_t last_number = 0;   ///< Last number assigned to an effect, table or other row.
   std::uint64_t incarnation = 0;   ///< How often the actor has been destroyed.
   /// Upper bounds, because acknowledgements do not touch the record. A request recounts them when they reach their limit.
   std::uint64_t outbox_messages = 0;
   std::uint64_t outbox_bytes = 0;
-  /// A record without a state is kept until every write set that expects no record has expired.
+  /// A record without a state is kept until then. Fixed at its creation, so it also tells it from its successors.
   millis keep_until = {};
   std::string layout = {};         ///< Only for a state from Kommander 0.9: a two-byte hash of each field name.
   std::uint64_t state_version = 1; ///< Random. Unlike `version`, it changes only when the state is saved.
@@ -114,11 +129,39 @@ struct actor_record {
   std::uint64_t named_effects = 0; ///< Number of name rows, which saves most timers a read.
   std::uint64_t history_first = 0; ///< History rows with lower numbers are garbage.
   std::uint64_t history_end = 0;   ///< Number of the next history row.
+  /// An operator has discarded one of its messages. A late push may still deliver that, unless later ones leave receipts.
+  bool has_purged = false;
+
+  [[nodiscard]] bool is_outbox_at_limit() const noexcept {
+    return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
+  }
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
-                 layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end)
+                 layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end,
+                 has_purged)
 
-/// A client's last request batch, for deduplicating retries.
+/// The last request batch in one of a client's slots, for deduplicating retries.
+struct receipt {
+  std::uint64_t client_id = 0;
+  std::uint64_t slot = 0; ///< `request_batch::slot` or an `actor_slot`.
+  std::uint64_t number = 0;
+  millis keep_until = {}; ///< Latest deadline of the batches that it suppresses.
+  std::vector<actor_response> responses = {};
+  std::uint64_t actor =
+    0; ///< The `actor_slot` that has responded. Permissions are checked for the actor that a retry names.
+};
+KOMMANDER_FIELDS(receipt, client_id, slot, number, keep_until, responses, actor)
+
+/// The receipts of one commit batch.
+struct receipt_row {
+  partition_id partition = {}; ///< Owner of the stopwatch.
+  millis time = {};            ///< When the row was written, in log time.
+  millis steady = {};          ///< The same on the stopwatch.
+  std::vector<receipt> receipts = {};
+};
+KOMMANDER_FIELDS(receipt_row, partition, time, steady, receipts)
+
+/// A client's last request batch at one actor, if it has no slot or the partition has too many receipts.
 struct request_receipt {
   std::uint64_t number = 0;
   millis keep_until = {}; ///< Latest deadline of this and all earlier batches.

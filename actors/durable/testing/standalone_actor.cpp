@@ -135,7 +135,7 @@ private:
   void commit() {
     std::map<std::uint64_t, std::pair<output, std::uint64_t>>
       posted; // in sending order, whereas the rows are sorted by receiver
-    for (auto& change : rows_.take_changes()) {
+    for (auto& [row_name, change] : rows_.take_changes()) {
       auto name = *durable::parse_name(change.name);
       if (name.kind == durable::row_kind::outbox) {
         auto next = durable::decode_row<durable::envelope>(change.name, *change.value);

@@ -264,7 +264,7 @@ CAF_TEST(a bank keeps each cent of its old clients through an abandoned upgrade 
     bank.await_ready();
   }
   bank.run("for p in 0 1; do await new partition transfer $p n1; done");
-  await_progress();
+  bank.run("await reports 'Unfinished upgrade'; fails new health | says upgrade_in_progress");
   bank.stop_all();
   bank.launch_all(old_program("bank"));
   await_progress();

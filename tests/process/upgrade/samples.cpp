@@ -188,8 +188,15 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "request_batch.schema",
                                             "request_batch.subscription"};
 
-/// Format 1 lacks the `appended_fields`.
-enum class field_set { format_1, format_2 };
+const std::set<std::string> format_3_fields{"actor_record.has_purged", "request_batch.slot"};
+
+enum class field_set { format_1, format_2, format_3 };
+
+field_set first_set_with(const std::string& field) {
+  if (format_3_fields.contains(field))
+    return field_set::format_3;
+  return appended_fields.contains(field) ? field_set::format_2 : field_set::format_1;
+}
 
 /// Gives each field a value that follows from its name, so that two fields cannot change places unnoticed.
 template <class T>
@@ -197,7 +204,7 @@ void fill(T& value, std::string_view name, field_set fields) {
   auto number = std::accumulate(name.begin(), name.end(), 0u);
   if constexpr (detail::has_fields<T>) {
     for_each_field(value, [fields](const char* field, auto& member) {
-      if (fields == field_set::format_2 || !appended_fields.contains(unqualified(name_of_type<T>()) + "." + field))
+      if (fields >= first_set_with(unqualified(name_of_type<T>()) + "." + field))
         test::fill(member, former_field_name(name_of_type<T>(), field), fields);
     });
   } else if constexpr (std::is_same_v<T, bool>) {
@@ -239,12 +246,18 @@ void add_filled(named_samples& all) {
       auto name = former_type_name(name_of_type<Content>());
       if (all.contains(name) && std::is_same_v<T, durable::store_query>)
         name += "_query";
-      auto complete = content;
-      test::fill(content, "content", field_set::format_1);
-      test::fill(complete, "content", field_set::format_2);
-      all[name] = sample_of_fields(T{content});
-      if (auto extended = sample_of_fields(T{complete}); extended.content != all[name].content)
-        all[name + "_filled_2"] = extended;
+      auto sample_with = [&](field_set fields) {
+        auto filled = content;
+        test::fill(filled, "content", fields);
+        return sample_of_fields(T{filled});
+      };
+      all[name] = sample_with(field_set::format_1);
+      auto second = sample_with(field_set::format_2);
+      auto third = sample_with(field_set::format_3);
+      if (second.content != all[name].content)
+        all[name + "_filled_2"] = second;
+      if (third.content != second.content)
+        all[name + "_filled_3"] = third;
     }
   };
   if constexpr (detail::is_instance<T, std::variant>)
@@ -314,13 +327,13 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
-                        timer_row, effect_row, dead_letter, garbage_row, ask_row, history_entry, waiting_ask,
-                        call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
-                        push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
-                        list_response, count_response, actor_details, repair_result, kv::wire::command,
-                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value,
-                        envelope, partition_time, catalog, type_suspensions, metadata_copy>();
+  return filled_samples<
+    write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt, timer_row, effect_row,
+    dead_letter, garbage_row, ask_row, history_entry, waiting_ask, call_outcome, detail::table_head, host_task,
+    request_batch_result, continuation, change_list, push_result, store_query, receipt_check, bundle_result,
+    cleanup_entry, inspection_query, list_response, count_response, actor_details, repair_result, kv::wire::command,
+    kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value, envelope,
+    partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row>();
 }
 
 named_samples samples_of_small_formats() {

@@ -123,15 +123,39 @@ KOMMANDER_DURABLE(jar, count_cents)
 /// The archived logs belong to this name.
 constexpr auto purse_node_name = "vm";
 
+kommander::raft_config purse_settings(const std::string& directory) {
+  auto settings = kommander::raft_config::quick();
+  settings.node_name = purse_node_name;
+  settings.data_dir = directory;
+  return settings;
+}
+
+/// Skips the checks of `spawn_durable`, and holds the cluster at rules version 2, as a member on release 0.10 does.
+kommander::failure_or<kommander::durable_node> spawn_held_back(caf::actor_system& system,
+                                                               kommander::raft_config settings,
+                                                               const kommander::durable_options& options) {
+  auto opened = kommander::detail::open_durable(system, kommander::detail::describe_all<purse>(), options,
+                                                {.directory = settings.data_dir + "/store"})
+                  .value();
+  auto parts = kommander::default_parts(settings).value();
+  opened->complete(parts);
+  kommander::machine_handle machine{opened->machine(), 2};
+  return opened->serve(kommander::spawn_raft(system, settings, std::move(parts), machine).value());
+}
+
+enum class purse_start { normal, held_back };
+
 /// Node with the durable actors in a directory.
 struct purse_node {
-  explicit purse_node(const std::string& directory) {
-    auto settings = kommander::raft_config::quick();
-    settings.node_name = purse_node_name;
-    settings.data_dir = directory;
+  explicit purse_node(const std::string& directory, purse_start how = purse_start::normal) {
+    auto settings = purse_settings(directory);
     kommander::durable_options options;
     options.key_retention = std::chrono::years{10}; // the maximum
     options.on_effect<letter>([this](const letter& news, const kommander::effect_info&) { in_letters += news.cents; });
+    if (how == purse_start::held_back) {
+      purses.emplace(spawn_held_back(system, settings, options).value());
+      return;
+    }
     auto started = kommander::spawn_durable<purse>(system, settings, options);
     if (!started)
       CAF_FAIL(started.error().message);
@@ -154,6 +178,23 @@ struct purse_node {
   caf::actor_system system{config};
   std::optional<kommander::durable_node> purses;
 };
+
+bool reports_unfinished_upgrade(const purse_node& node) {
+  auto found = kommander::call(node.purses->node(), kommander::get_diagnosis{});
+  return found && std::ranges::any_of(found->findings, [](const kommander::finding& each) {
+           return each.code == kommander::finding_code::actors_unavailable
+                  && contains(each.remedy, "Start the new release on all members");
+         });
+}
+
+bool start_demands_adoption(const std::string& directory) {
+  kommander::application_config config;
+  caf::actor_system system{config};
+  auto node = kommander::spawn_durable<purse>(system, purse_settings(directory));
+  if (node)
+    CAF_CHECK(kommander::call(node->node(), kommander::stop{}).ok());
+  return !node && contains(node.error().message, "Upgrade to Kommander 0.10 first");
+}
 
 } // namespace
 
@@ -203,13 +244,30 @@ CAF_TEST(durable actors that release 0 10 has adopted keep their old rows) {
 CAF_TEST(durable actors that release 0 10 has not adopted are not served) {
   temporary_directory scratch;
   unpack_archive("actors-1", scratch / "data");
+  CAF_CHECK(start_demands_adoption(scratch / "data"));
+  {
+    purse_node node{scratch / "data", purse_start::held_back}; // would fail if the first start had raised the version
+    CAF_CHECK(eventually([&] {
+      auto problems = kommander::call(node.purses->node(), kommander::get_status{})->application.problems;
+      return std::ranges::any_of(problems,
+                                 [](const auto& x) { return contains(x.remedy, "Upgrade to Kommander 0.10 first"); });
+    }));
+    CAF_CHECK(node.in_letters == 0);
+  }
+  CAF_CHECK(start_demands_adoption(scratch / "data"));
+}
+
+CAF_TEST(durable actors report an outage until all members are upgraded) {
+  temporary_directory scratch;
+  unpack_archive("adopted-2", scratch / "data");
+  {
+    purse_node node{scratch / "data", purse_start::held_back};
+    CAF_CHECK(eventually([&] { return reports_unfinished_upgrade(node); }));
+    CAF_CHECK(node.in_letters == 0);
+  }
   purse_node node{scratch / "data"};
-  CAF_CHECK(eventually([&] {
-    auto problems = kommander::call(node.purses->node(), kommander::get_status{})->application.problems;
-    return std::ranges::any_of(problems,
-                               [](const auto& x) { return contains(x.remedy, "Upgrade to Kommander 0.10 first"); });
-  }));
-  CAF_CHECK(node.in_letters == 0);
+  CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
+  CAF_CHECK(eventually([&] { return !reports_unfinished_upgrade(node); }));
 }
 
 CAF_TEST(a conflict fails the start or without a copy of the schema stops the node) {
@@ -217,9 +275,7 @@ CAF_TEST(a conflict fails the start or without a copy of the schema stops the no
   CAF_CHECK(purse_node(scratch / "data").ask("ann", count_cents{}) == 0);
   kommander::application_config config;
   caf::actor_system system{config};
-  auto settings = kommander::raft_config::quick();
-  settings.node_name = purse_node_name;
-  settings.data_dir = scratch / "data";
+  auto settings = purse_settings(scratch / "data");
   auto is_conflict = [](const auto& result) {
     return !result && result.error().code == kommander::status::schema_conflict;
   };

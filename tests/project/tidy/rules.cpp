@@ -61,7 +61,7 @@ bool may_include(const std::string& from, const std::string& to) {
     {"node",
      {"raft", "replicated", "swim", "wal_scheduler", "rpc", "partition", "coordinator", "routing", "diagnosis"}},
     {"service", {"node"}},
-    {"durable", {"store"}},
+    {"durable", {"store", "node"}},
     {"offline", {"raft", "replicated", "coordinator", "node", "store"}},
   };
   if (from == "tests" || to == from || to == "include")

@@ -102,7 +102,9 @@ CAF_TEST(a timer does not wait until a busy actor has worked off its earlier one
   for (auto i = 0; i < 3000; ++i)
     store_timer(bob, i, now - 1s);
   store_timer(ann, 0, now - 1ms);
-  for (auto step = 0; step < 10; ++step) { // a page takes as long as a commit
+  restart_unopened();
+  finish(take_proposal());
+  for (auto step = 0; step < 11; ++step) { // a page takes as long as a commit
     auto output = host->take_output();
     for (auto& [kind, jobs] : output.jobs)
       for (auto& each : jobs)
@@ -142,6 +144,8 @@ CAF_TEST(pushes of many senders leave capacity for the other tasks of their part
 }
 
 CAF_TEST(a backlog at one receiver rejects only the requests that would add to it) {
+  use_channels(ann);
+  use_channels(carl);
   auto slow = hang(bob);
   CAF_CHECK(code_for(carl, pass{"bob"}, "paid") == status::success);
   auto many = batch_of(ann, pass{"bob"});
@@ -194,7 +198,7 @@ CAF_TEST(accepted work comes before requests without starving them) {
   std::size_t requests = 0;
   for (; responses.empty(); ++requests)
     give(batch_of({"tally", std::to_string(requests)}, add{1}));
-  CAF_CHECK_EQUAL(open.proposals.size(), 600U + 80);
+  CAF_CHECK_EQUAL(handler_runs(), 600U + 80);
   CAF_CHECK_EQUAL(requests, 80U + 2048 + 1);
   CAF_CHECK(result_of(responses.begin()->first).error.code == status::proposal_queue_full);
   CAF_CHECK_EQUAL(responses.size(), requests);
@@ -215,7 +219,9 @@ CAF_TEST(a backlog across many actors or effects congests only their type) {
 
 CAF_TEST(the jobs before and after a slow one finish without it) {
   std::deque<host_job> pool;
-  job_runner runner{[&](job_kind, auto run_group, auto on_done) { pool.push_back({run_group, on_done}); }};
+  job_runner runner{[&](job_kind, std::string_view, auto run_group, auto on_done) {
+    pool.push_back({run_group, on_done});
+  }};
   auto drain = [&] {
     for (const auto& each : std::exchange(pool, {}))
       each.run(), each.on_done();
@@ -229,6 +235,36 @@ CAF_TEST(the jobs before and after a slow one finish without it) {
   CAF_CHECK_EQUAL(pool.size(), 1U);
   drain();
   CAF_CHECK_EQUAL(finished, "acdb");
+}
+
+CAF_TEST(a group has up to 128 jobs of one type) {
+  std::vector<host_job> pool;
+  job_runner runner{[&](job_kind, std::string_view type, auto run_group, auto on_done) {
+    pool.push_back({run_group, on_done, type});
+  }};
+  std::string ran;
+  std::vector<host_job> jobs;
+  for (auto i = 0; i < 130; ++i)
+    for (std::string_view type : {"a", "b"})
+      jobs.push_back({[&ran, type] { ran += type; }, [] {}, type});
+  runner.start(job_kind::request, jobs, {});
+  CAF_REQUIRE_EQUAL(pool.size(), 4U);
+  for (std::size_t i = 0; i < pool.size(); ++i) {
+    ran.clear();
+    pool[i].run();
+    CAF_CHECK_EQUAL(ran, std::string(i % 2 == 0 ? 128U : 2U, pool[i].type.front()));
+  }
+}
+
+CAF_TEST(a type that keeps waiting for handler threads is reported) {
+  auto live = counters->read();
+  std::chrono::steady_clock::time_point since;
+  live.saturated_types["tally"] = {64, since};
+  CAF_CHECK(build_report(*code, live, {}, since + 2s).problems.empty());
+  auto problems = build_report(*code, live, {}, since + 3s).problems;
+  CAF_REQUIRE_EQUAL(problems.size(), 1U);
+  CAF_CHECK(problems[0].code == finding_code::handler_slow);
+  CAF_CHECK_EQUAL(problems[0].subject, "Waiting handlers of tally");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

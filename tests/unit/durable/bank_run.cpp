@@ -256,11 +256,15 @@ private:
     };
     for (auto end = now() + 3min; !resume("") || !std::ranges::all_of(names, resume); run_for(1s))
       expect(now() < end, "an account cannot be resumed");
-    sum["erasures"] +=
-      await(ask<operation_result>(node(1), erase_deleted{.timeout = 4min, .drop_results = true}), 5min).code
-          == status::success
-        ? 1
-        : 0;
+    auto erase = [&] {
+      return await(ask<operation_result>(node(1), erase_deleted{.timeout = 4min, .drop_results = true}), 5min);
+    };
+    auto erased = erase();
+    if (erased.reason.find("waiting message") != std::string::npos) { // still in its backoff after the suspension
+      run_for(15s);
+      erased = erase();
+    }
+    sum["erasures"] += erased.code == status::success ? 1 : 0;
     cut_all_power();
     leader_of(system_partition);
     has_repair_rows_ = true;

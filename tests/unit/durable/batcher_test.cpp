@@ -7,7 +7,7 @@
 
 #include <random>
 
-#include "actors/durable/protocol.hpp"
+#include "actors/durable/bundler.hpp"
 #include "tests/support/attempt_table.hpp"
 #include "tests/support/text.hpp"
 
@@ -131,6 +131,39 @@ CAF_TEST(a batch is retried unchanged with growing backoff) {
   CAF_CHECK(at.end_of("a") == status::pending);
   at.handle(last);
   CAF_CHECK(at.end_of("a") == status::success && batch_in(at.next()).unknown_until == 0ms);
+}
+
+CAF_TEST(outstanding batches have distinct slots and the last one freed is reused first) {
+  desk at;
+  at.add("a");
+  auto first = at.next();
+  at.add("x", bob);
+  auto second = at.next();
+  CAF_CHECK(batch_in(first).slot == 1 && batch_in(second).slot == 2);
+  at.handle(first);
+  at.fail(second, status::proposal_timeout);
+  auto again = at.next();
+  CAF_CHECK(again.payload == second.payload);
+  at.handle(again);
+  at.add("b");
+  auto third = batch_in(at.next());
+  CAF_CHECK(third.slot == 2 && third.number > batch_in(second).number);
+}
+
+CAF_TEST(a batch that is broken up or abandoned frees its slot) {
+  desk at;
+  at.add("a");
+  at.add("b");
+  at.reply(at.next(), {request_batch_status::bad_deadline, at.log_time()});
+  at.fail(at.next(), status::unauthorized);
+  at.fail(at.next(), status::invalid_argument);
+  while (auto attempt = at.wait())
+    at.fail(*attempt, status::no_worker);
+  at.add("abandoned");
+  at.next();
+  CAF_CHECK(!at.wait());
+  at.add("c");
+  CAF_CHECK(batch_in(at.next()).slot == 1);
 }
 
 CAF_TEST(the rest of a partly handled batch goes first) {
@@ -430,4 +463,49 @@ CAF_TEST(an unknown outcome stays unknown for every pair of attempts) {
     return run;
   };
   CAF_CHECK_EQUAL(test::find_retry_violation(2, idempotence::deduplicated, play), "");
+}
+
+namespace {
+
+struct window_desk {
+  std::vector<bundler<int>::group> send(std::size_t count, std::uint32_t key_hash = 0) {
+    for (; count > 0; --count)
+      bundles.add(key_hash, {}, 0, false, now + 4ms);
+    return bundles.take_due(now);
+  }
+
+  bundler<int> bundles;
+  time_point now{};
+};
+
+} // namespace
+
+CAF_TEST(a full window briefly holds back only small bundles to its own partition) {
+  window_desk at;
+  CAF_CHECK(at.send(1).size() == 1 && at.send(1).size() == 1);
+  CAF_CHECK(at.send(1).empty() && at.bundles.next_due() == at.now + 4ms);
+  CAF_CHECK(at.send(1, key_hash_max).at(0).key_hash == key_hash_max);
+  at.now += 4ms;
+  CAF_CHECK(at.send(1).at(0).tags.size() == 2);
+  CAF_CHECK(at.send(bundle_items_max).size() == 1);
+  at.now += bundle_window_age_max;
+  CAF_CHECK(at.send(1).size() == 1 && !at.bundles.next_due());
+}
+
+CAF_TEST(callers that return one by one share large bundles) {
+  window_desk at;
+  std::list<bundler<int>::group> in_flight;
+  std::size_t returning = 256, served = 0;
+  constexpr std::size_t rounds = 100;
+  for (std::size_t round = 0; round < rounds; ++round) {
+    std::ranges::move(at.send(0), std::back_inserter(in_flight));
+    for (; returning > 0; --returning)
+      std::ranges::move(at.send(1), std::back_inserter(in_flight));
+    CAF_REQUIRE(!in_flight.empty() && in_flight.size() <= bundle_window);
+    returning = in_flight.front().tags.size();
+    served += returning;
+    at.bundles.release(in_flight.front());
+    in_flight.pop_front();
+  }
+  CAF_CHECK_GREATER(served / rounds, 80U);
 }

@@ -64,9 +64,10 @@ CAF_TEST(idle actors and distant timers and keys leave their partitions quiescen
   CAF_CHECK_EQUAL(x.entries(x.first) + x.entries(x.second), before);
 }
 
-CAF_TEST(one request costs one entry and the requests of a busy actor share their write sets) {
+CAF_TEST(one request costs one entry and the requests of a busy actor share their commit batches) {
   probe_cluster x;
   x.network->set_faults({.delay_min = 2ms, .delay_max = 2ms});
+  x.await_opening(x.ann);
   auto before = x.entries(x.first);
   must(x.call<probe>(x.ann, note{"0"}));
   CAF_CHECK_EQUAL(x.entries(x.first), before + 1);

@@ -6,6 +6,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/sim/bugs/active_bug.hpp"
+#include "tests/unit/durable/run_seeds.hpp"
 
 namespace {
 
@@ -27,8 +28,40 @@ std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
 
 } // namespace
 
-CAF_TEST(the bank finds a missing version check) {
-  CAF_CHECK_NOT_EQUAL(first_complaint("no-version-check"), "");
+CAF_TEST(the bank finds a missing predecessor check) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("no-predecessor-check"), "");
+}
+
+CAF_TEST(the bank finds an unknown outcome that is taken as not applied) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("unknown-taken-as-not-applied"), "");
+}
+
+CAF_TEST(the bank finds a cache that survives a discard) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("cache-kept-after-discard"), "");
+}
+
+CAF_TEST(the bank finds a local message that survives a discard) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("local-inputs-kept-after-discard"), "");
+}
+
+CAF_TEST(the bank finds a local message that overtakes an open one) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("local-message-overtakes"), "");
+}
+
+CAF_TEST(the bank finds a wrong size of a replaced record) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("wrong-stated-size"), "");
+}
+
+/// `run_seeds` relies on such lines.
+CAF_TEST(a wrong size in the sample of a batch is logged as an internal error) {
+  std::string lines;
+  kommander::test::noting_sink log{"durable", [&](const std::string& line) { lines += line; }};
+  first_complaint("sampled-wrong-size", 1);
+  CAF_CHECK(lines.find("internal error: the leader has cached a record") != std::string::npos);
+}
+
+CAF_TEST(the bank finds receipts that a split has not copied) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("receipts-not-copied"), "");
 }
 
 CAF_TEST(the bank finds a response before the commit) {
@@ -66,6 +99,12 @@ CAF_TEST(the orders find bugs in effects and waits) {
 }
 
 /// It also shows that the copies are sound without a bug.
-CAF_TEST(the version check protects against a host that outlives its generation) {
+CAF_TEST(the fence protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");
+}
+
+CAF_TEST(discarded batches alone do no harm) {
+  kommander::sim::active_bug = "harmless-discard";
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_bank, 6, {}));
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_orders, 3, {}));
 }

@@ -18,6 +18,7 @@ struct delivery_fixture : manual_partition {
 
   /// Sends a message from ann to bob. Its call stays open until the next `commit`.
   push send_one() {
+    use_channels(ann);
     routes_calls = false;
     run(batch_of(ann, pass{"bob"}));
     routes_calls = true;
@@ -36,6 +37,7 @@ struct delivery_fixture : manual_partition {
   }
 
   /// Checks the work per request on three nodes, under a steady load that outlasts all receipts and keys.
+  /// Each request is alone in its commit batch, and so pays for both shared rows. commits_test.cpp has full batches.
   void check_costs(const std::function<request_batch(int)>& request, std::size_t entries_each, double reads_max,
                    double records_max) {
     constexpr auto warm_up = 150, measured = 100;
@@ -65,10 +67,11 @@ CAF_TEST_FIXTURE_SCOPE(delivery_tests, delivery_fixture)
 CAF_TEST(a push that a crashed host has handled delivers nothing again) {
   auto sent = send_one();
   auto left = proposal_for(sent);
-  restart();
+  restart_unopened();
   sent.as_of = time();
   auto again = give(sent);
-  apply(left);
+  CAF_CHECK(apply(left).code == status::success);
+  pass_time(proposal_backoff, 2);
   CAF_CHECK_EQUAL(result_of<push_result>(again).handled, sent.envelopes.at(0).position.number);
   CAF_CHECK_EQUAL(sum_of(bob), 1);
 }
@@ -97,7 +100,7 @@ CAF_TEST(an acknowledgement of an earlier incarnation of the sender removes no m
   auto old = send_one();
   run(batch_of(ann, vanish{}));
   pass_time(5s, 20);
-  CAF_REQUIRE_EQUAL(rows.all.size(), 1U);
+  CAF_REQUIRE_EQUAL(rows.size(), 1U);
   send_one();
   auto acknowledged = encode(push_result{old.envelopes.at(0).position.number});
   std::exchange(open.calls, {})
@@ -111,7 +114,7 @@ CAF_TEST(a push that meets the fence of a split is retried after a backoff) {
   send_one();
   route(std::exchange(open.calls, {}).at(0));
   take_proposal().on_done({status::partition_moved, "fenced"});
-  commit();
+  pass_time(proposal_backoff, 3);
   CAF_CHECK_EQUAL(sum_of(bob), 0);
   pass_time(2s);
   CAF_CHECK_EQUAL(sum_of(bob), 1);
@@ -120,13 +123,13 @@ CAF_TEST(a push that meets the fence of a split is retried after a backoff) {
 CAF_TEST(open messages of release 0 9 continue after their receipt) {
   store_old_channel({2, 77});
   pass_time(1s, 30);
-  CAF_CHECK(sum_of(bob) == 100 && rows.all.size() == 1);
+  CAF_CHECK(sum_of(bob) == 100 && rows.size() == 1);
 }
 
 CAF_TEST(a receipt of release 0 9 does not cover messages whose numbers have restarted) {
   store_old_channel({2, 78});
   pass_time(1s, 30);
-  CAF_CHECK(sum_of(bob) == 111 && rows.all.size() == 1);
+  CAF_CHECK(sum_of(bob) == 111 && rows.size() == 1);
 }
 
 CAF_TEST(pushes to a partition that is down leave capacity for the other partitions) {
@@ -136,8 +139,10 @@ CAF_TEST(pushes to a partition that is down leave capacity for the other partiti
   send_one();
   routes_calls = false;
   std::exchange(open.calls, {}).at(0).on_done(failure{status::proposal_timeout, "no response"}, {});
-  for (auto i = 0; i < 100; ++i)
+  for (auto i = 0; i < 100; ++i) {
+    use_channels(numbered(i));
     run(batch_of(numbered(i), pass{"bob"}));
+  }
   CAF_CHECK_EQUAL(pushes_in(open.calls).size(), 8U);
   run(batch_of(ann, pass{healthy}));
   CAF_CHECK(pushes_in(open.calls).back().receiver.name == healthy);
@@ -151,21 +156,23 @@ CAF_TEST(the messages of many senders share one call and one entry for their ack
   pass_time(200ms, 2);
   routes_calls = false;
   entries = 0;
-  for (auto i = 0; i < 100; ++i)
-    give(batch_of(numbered(i), pass{"to" + std::to_string(i)}));
+  for (auto i = 0; i < 100; ++i) {
+    use_channels(numbered(i));
+    host->on_task(++numbers, encode(host_task{batch_of(numbered(i), pass{"to" + std::to_string(i)})}));
+  }
   commit();
   CAF_CHECK_EQUAL(open.calls.size(), 1U);
   routes_calls = true;
   pass_time(200ms, 2);
-  CAF_CHECK(entries == 201 && rows.count(row_kind::outbox) == 0);
+  CAF_CHECK(entries == 3 && rows.count(row_kind::outbox) == 0);
 }
 
 CAF_TEST(an update costs one entry) {
-  check_costs([&](int i) { return batch_of(numbered(i % 2), add{1}); }, 1, 8, 6.5);
+  check_costs([&](int i) { return batch_of(numbered(i % 2), add{1}); }, 1, 9, 9);
 }
 
 CAF_TEST(a new actor costs one entry including the expiry of its receipt) {
-  check_costs([&](int i) { return batch_of(numbered(i), add{1}); }, 1, 13, 18.5);
+  check_costs([&](int i) { return batch_of(numbered(i), add{1}); }, 1, 10, 12);
 }
 
 CAF_TEST(an idempotency key costs no entry of its own) {
@@ -175,15 +182,17 @@ CAF_TEST(an idempotency key costs no entry of its own) {
     asked.requests[0].key = std::to_string(i);
     return asked;
   };
-  check_costs(with_key, 1, 17, 18.5);
+  check_costs(with_key, 1, 15, 21);
 }
 
 CAF_TEST(a message costs one entry at each side) {
-  check_costs([&](int i) { return batch_of(numbered(i % 2), pass{"to" + std::to_string(i % 50)}); }, 2, 30, 34);
+  use_channels(numbered(0));
+  use_channels(numbered(1));
+  check_costs([&](int i) { return batch_of(numbered(i % 2), pass{"to" + std::to_string(i % 50)}); }, 2, 30, 39);
 }
 
 CAF_TEST(a read costs no entry) {
-  check_costs([&](int i) { return batch_of(numbered(i), look{}); }, 0, 3, 0);
+  check_costs([&](int i) { return batch_of(numbered(i), look{}); }, 0, 1, 0);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -33,6 +33,8 @@ bool rejects_receipts = false;
 struct payer {
   std::string seen;
 
+  static inline std::size_t completions = 0; ///< Includes uncommitted ones.
+
   void on(const act&, context& here) {
     next_action(here);
   }
@@ -42,6 +44,7 @@ struct payer {
   }
 
   void on(const completed<bill, std::string>& x) {
+    ++completions;
     if (rejects_receipts)
       throw rejection{"not now"};
     seen += x.message.text + "=" + x.value + ";";
@@ -271,12 +274,12 @@ CAF_TEST(one round of replication takes as many outcomes as it takes requests) {
     if (auto name = std::to_string(i); x.partition_of<payer>(name) == x.partition_of<payer>("ann"))
       calls.push_back(x.call_async<payer>(name, act{}));
   x.wait_until([&] { return x.attempts.size() == request_window; }, "all effects start");
-  auto before = x.entries();
+  auto before = payer::completions;
   x.network->lose([](const raft_message&) { return true; });
   for (auto& each : x.attempts)
     each.end(paid);
   x.run_for(100ms);
-  CAF_CHECK_GREATER_OR_EQUAL(x.entries() - before, request_window);
+  CAF_CHECK_GREATER_OR_EQUAL(payer::completions - before, request_window);
   x.network->lose(nullptr);
 }
 

@@ -26,6 +26,7 @@ public:
   static testing::cluster_options options_of(std::uint64_t seed) {
     auto adjust = [seed](raft_config& config) {
       config.proposal_timeout = seed % 3 == 0 ? 300ms : 1500ms;
+      config.log_level = "critical"; // for `run_seeds`
       config.learner_promotion_stable_window = 200ms;
       if (seed % 5 < 2) { // replicas that lag need snapshots
         config.compact_every_operations = 20;

@@ -419,6 +419,31 @@ CAF_TEST(blocked handlers delay no other actor of their partition) {
   CAF_CHECK(entered == blocked);
 }
 
+CAF_TEST(a type with blocked handlers leaves threads to other types) {
+  constexpr auto blocked = 200;
+  std::promise<void> release;
+  std::atomic<int> entered = 0;
+  in_block = [&entered, released = release.get_future().share()] {
+    ++entered;
+    released.wait();
+  };
+  durable_options options;
+  options.on_effect<note>([](const note&, const effect_info&) {});
+  auto bank = spawn_durable<account, courier>(system, config, options).value();
+  CAF_CHECK(call(bank.actor<account>("first"), deposit{1}).ok());
+  for (auto i = 0; i < blocked; ++i)
+    caf::anon_send(bank.actor<account>(std::to_string(i)), block{});
+  CAF_CHECK(test::eventually([&] {
+    auto found = call(bank.node(), get_status{}).value().application.problems;
+    return entered >= 64 && std::ranges::count(found, "Waiting handlers of account", &reported_problem::subject) == 1;
+  }));
+  CAF_CHECK(call(bank.actor<courier>("ann"), note{}).ok());
+  CAF_CHECK(entered == 64);
+  release.set_value();
+  for (auto i = 0; i < blocked; ++i)
+    CAF_CHECK(call(bank.actor<account>(std::to_string(i)), deposit{1}).ok());
+}
+
 CAF_TEST(handlers that hang cost a node its leadership and may return after its actor system has ended) {
   std::promise<void> release;
   static std::atomic<int> threads = 0;

@@ -51,7 +51,7 @@ const durable_id pat{"poller", "pat"};
 
 struct history_fixture : manual_partition {
   history_fixture() {
-    code->types = detail::describe_all<tally, poller>();
+    restart_with<tally, poller>();
     keep(4);
   }
 
@@ -194,10 +194,10 @@ CAF_TEST(the history has no say in who may use the disk reserve) {
     return std::string{proposal.type};
   };
   cell key{std::string(200, 'k'), 0};
-  CAF_CHECK_EQUAL(type_of(edit{{{key, 1}}}), write_set_type);
-  CAF_CHECK_EQUAL(type_of(edit{{{key, std::nullopt}}}), removal_type);
+  CAF_CHECK_EQUAL(type_of(edit{{{key, 1}}}), batch_type);
+  CAF_CHECK_EQUAL(type_of(edit{{{key, std::nullopt}}}), removal_batch_type);
   for (int i = 0; i < 4; ++i) // these displace larger entries
-    CAF_CHECK_EQUAL(type_of(add{1}), write_set_type);
+    CAF_CHECK_EQUAL(type_of(add{1}), batch_type);
 }
 
 CAF_TEST(a node rejects an invalid history setting) {

@@ -54,13 +54,18 @@ public:
   }
 
   /// Returns the number of rows of each kind, from the exports of the leaders.
+  /// Leaves out each partition's id of its last batch, which stays forever. Any further ones count.
   std::map<row_kind, std::size_t> rows() {
     std::map<row_kind, std::size_t> found;
     for (const auto& each : owners()) {
       auto all = row_storage::unpack(bytes{export_of(each.id)});
       require(all && all->rest.empty(), "the export is complete");
-      for (const auto& [place, body] : all->rows)
-        ++found[static_cast<row_kind>(place.at(row_storage::hash_bytes))];
+      auto has_last_batch = false;
+      for (const auto& [place, body] : all->rows) {
+        auto kind = static_cast<row_kind>(place.at(row_storage::hash_bytes));
+        if (kind != row_kind::last_batch || std::exchange(has_last_batch, true))
+          ++found[kind];
+      }
     }
     return found;
   }

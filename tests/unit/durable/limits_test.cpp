@@ -37,7 +37,7 @@ script slow_script(probe_cluster& x, const std::chrono::milliseconds& time) {
 
 } // namespace
 
-CAF_TEST(slow handlers work off a backlog that takes longer than the lifetime of a write set) {
+CAF_TEST(slow handlers work off a backlog that takes longer than any timeout) {
   probe_cluster x;
   std::chrono::milliseconds time{400};
   auto slow = slow_script(x, time);
@@ -49,22 +49,18 @@ CAF_TEST(slow handlers work off a backlog that takes longer than the lifetime of
   CAF_CHECK_EQUAL(x.notes(x.bob), numbers(1, 100));
 }
 
-CAF_TEST(a handler that outlasts its write set has no effect and its message waits) {
+CAF_TEST(a message takes effect once although the log clock jumps during its handler) {
   probe_cluster x;
   std::chrono::milliseconds time{31'000};
   auto slow = slow_script(x, time);
   must(x.run(x.ann, [&](probe&, context& here) { here.send<probe>(x.bob, slow); }));
   x.run_for(20s);
-  auto problems = x.problems();
-  CAF_REQUIRE_EQUAL(problems.size(), 1U);
-  CAF_CHECK(problems[0].kind == problem_kind::waiting_message);
-  CAF_CHECK_EQUAL(x.notes(x.bob), "");
-  time = 25s;
+  CAF_CHECK(x.problems().empty());
   x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "1");
 }
 
-CAF_TEST(a timer that takes longer than the lifetime of a write set runs once) {
+CAF_TEST(a timer runs once although the log clock jumps during its handler) {
   probe_cluster x;
   std::chrono::milliseconds time{31'000};
   auto slow = slow_script(x, time);

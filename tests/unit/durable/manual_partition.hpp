@@ -1,4 +1,4 @@
-/// A host and the store's rules, without a cluster. The test orders each entry and call, so it reaches races that seeds seldom do.
+/// A processor and the store's rules, without a cluster. The test orders each entry and call, so it reaches races that seeds seldom do.
 #pragma once
 
 #include <caf/test/unit_test.hpp>
@@ -118,6 +118,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   mutable std::function<void()> before_table_read; ///< Runs once.
   mutable std::function<void()> before_next_read;  ///< Runs once.
   std::uint32_t applied_version = rules_version;
+  std::optional<std::uint32_t> selected; ///< The key hash, while an entry is applied.
   /// Work as the real store would do it: point reads and seeks, and written records including index keys.
   mutable std::size_t reads = 0;
   std::size_t records = 0;
@@ -162,7 +163,36 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
       1U + (old.listed != next.listed) + (old.deadline == next.deadline ? 0U : 0U + !!old.deadline + !!next.deadline);
   }
 
+  /// Names are unique here, but the real store would miss a row under any other hash.
+  std::uint32_t check_key_hash(std::string_view name) const {
+    auto found = all.find(name);
+    auto expected = selected.value_or(0);
+    if (found != all.end())
+      expected = found->second.key_hash;
+    else if (!is_shared(name))
+      expected = hash_of_row(name);
+    if (selected && selected != expected)
+      CAF_FAIL("an entry writes a row of kind " << name.front() << " under the wrong key hash");
+    return expected;
+  }
+
+  static bool is_shared(std::string_view name) {
+    return kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts;
+  }
+
+  void put_blind(row next, std::uint8_t queue, std::optional<row_storage::replaced_row> before) override {
+    std::optional<row_storage::replaced_row> actual;
+    auto found = all.find(next.name);
+    if (found != all.end())
+      actual = {found->second.value.size(), found->second.listed};
+    if (before != actual || (actual && found->second.deadline))
+      CAF_FAIL("a blind write is wrong about the row of kind " << next.name.front() << " that it replaces");
+    read_by_entry.insert(next.name);
+    put_in_queue(std::move(next), queue);
+  }
+
   void put_in_queue(row next, std::uint8_t queue) override {
+    next.key_hash = check_key_hash(next.name);
     count_write(next);
     queues[next.name] = queue;
     all[next.name] = next;
@@ -173,11 +203,14 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   }
 
   void erase(std::string_view name) override {
+    check_key_hash(name);
     count_write({std::string{name}});
     all.erase(std::string{name});
   }
 
-  void select(std::uint32_t) override {}
+  void select(std::uint32_t key_hash) override {
+    selected = key_hash;
+  }
 
   std::uint32_t version() const noexcept override {
     return applied_version;
@@ -199,13 +232,18 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
     return {};
   }
 
+  /// Leaves out the id of the last batch, which stays forever.
+  std::size_t size() const {
+    return all.size() - count(row_kind::last_batch);
+  }
+
   std::size_t count(row_kind kind) const {
     return static_cast<std::size_t>(
       std::ranges::count(all, static_cast<char>(kind), [](auto& x) { return x.first[0]; }));
   }
 };
 
-/// A second host stands for the successor of one that has crashed. Both have the same fence.
+/// A second processor stands for the successor of one that has crashed. Both have the same fence.
 struct manual_partition {
   std::shared_ptr<application> code = std::make_shared<application>(application{detail::describe_all<tally>()});
   std::shared_ptr<host_metrics> counters = std::make_shared<host_metrics>(*code);
@@ -216,11 +254,17 @@ struct manual_partition {
   millis now = 1000h, steady = 1h, uncertainty = {};
   std::uint64_t numbers = 0;
   std::size_t entries = 0, replica_reads = 0;
-  std::unique_ptr<host_state> host;
-  host_output open; ///< Proposals, barriers and calls that the test has not completed.
+  std::size_t cache_bytes = std::size_t{16} << 20;
+  std::unique_ptr<processor> host;
+  host_output open; ///< Proposals, barriers, calls and effects that the test has not completed.
   std::map<task_id, failure_or<bytes>> responses;
   std::map<task_id, host_call> routed;
+  std::map<durable_id, std::uint32_t> slots;
   bool routes_calls = true;
+  bool applies_opening = false; ///< If set, `work` commits the next proposal, and does not count it.
+  bool expects_fatal_error = false;
+  std::string held_type; ///< `work` leaves the handlers of this type in `held`.
+  std::vector<host_job> held;
 
   manual_partition() {
     restart();
@@ -238,14 +282,44 @@ struct manual_partition {
     return sum;
   }
 
+  /// The new processor opens in the next `work`.
   void restart() {
+    restart_unopened();
+    applies_opening = true;
+  }
+
+  /// Leaves the opening batch to the test.
+  void restart_unopened() {
+    applies_opening = false;
     open = {};
+    held.clear();
     routed.clear();
-    host = std::make_unique<host_state>(
-      host_context{partition, keys, code, counters, [this](auto, const auto& reader) { reader(rows.of({})); },
-                   [this] { return time(); }, [](const auto&) { return done{}; }, [this] { return 2 * ++numbers; },
-                   [this] { return steady; }, [this] { return uncertainty; }});
+    host_context context{partition,
+                         keys,
+                         code,
+                         counters,
+                         [this](auto, const auto& reader) { reader(rows.of({})); },
+                         [this] { return time(); },
+                         [](const auto&) { return done{}; },
+                         [this] { return 2 * ++numbers; },
+                         [this] { return steady; },
+                         [this] { return uncertainty; }};
+    context.cache_bytes = [this] { return cache_bytes; };
+    host = std::make_unique<processor>(std::move(context));
     host->set_rules_version(rows.applied_version);
+  }
+
+  template <class... Types>
+  void restart_with() {
+    host.reset(); // it refers to the old types
+    code->types = detail::describe_all<Types...>();
+    restart();
+  }
+
+  /// Keeps a new actor from delivering locally, as if its receivers were in another partition.
+  void use_channels(const durable_id& sender) {
+    if (auto name = name_of(row_kind::record, sender); !rows.all.contains(name))
+      rows.put({name, encode(actor_record{.has_purged = true})});
   }
 
   /// Runs jobs until the host waits for the test.
@@ -257,10 +331,35 @@ struct manual_partition {
       std::ranges::move(output.proposals, std::back_inserter(open.proposals));
       std::ranges::move(output.readers, std::back_inserter(open.readers));
       std::ranges::move(output.calls, std::back_inserter(open.calls));
+      std::ranges::move(output.effects, std::back_inserter(open.effects));
+      if (output.fatal_error) {
+        if (!expects_fatal_error)
+          CAF_FAIL("the processor has stopped: " << output.fatal_error->message);
+        open.fatal_error = output.fatal_error;
+        return;
+      }
       for (auto& [kind, jobs] : output.jobs)
         for (auto& each : jobs)
-          each.run(), each.on_done();
+          run_or_hold(std::move(each));
+      if (!open.proposals.empty() && std::exchange(applies_opening, false)) {
+        finish(std::exchange(open.proposals, {}).front());
+        --entries;
+        is_busy = true;
+      }
     }
+  }
+
+  void run_or_hold(host_job job) {
+    if (!held_type.empty() && job.type == held_type)
+      return held.push_back(std::move(job));
+    job.run();
+    job.on_done();
+  }
+
+  void release_held() {
+    held_type.clear();
+    for (auto& each : std::exchange(held, {}))
+      run_or_hold(std::move(each));
   }
 
   task_id give(const host_task& task) {
@@ -277,9 +376,12 @@ struct manual_partition {
     return host->take_output().jobs.at(job_kind::request).at(0);
   }
 
+  /// Each actor has its own slot.
   template <class... Messages>
   request_batch batch_of(const durable_id& actor, const Messages&... messages) {
-    return {actor, 7, ++numbers, now + 10s, {}, {actor_request{detail::pack(messages)}...}};
+    request_batch batch{actor, 7, ++numbers, now + 10s, {}, {actor_request{detail::pack(messages)}...}};
+    batch.slot = slots.try_emplace(actor, static_cast<std::uint32_t>(slots.size() + 1)).first->second;
+    return batch;
   }
 
   /// Takes the only open proposal.
@@ -297,14 +399,23 @@ struct manual_partition {
   failure apply(const host_proposal& proposal) {
     ++entries;
     rows.read_by_entry.clear();
+    rows.selected = keys.last;
+    failure result{status::success, {}};
     try {
       auto before = rows.reads;
-      rules.apply(entry{{}, {}, time(), entry_kind::command, proposal.type, proposal.payload, {}, 0, now}, rows);
+      auto response = rules.apply(
+        entry{{}, {}, time(), entry_kind::command, proposal.type, proposal.payload, {}, keys.last, now}, rows);
       replica_reads += rows.reads - before;
-      return {status::success, {}};
+      result.message = response.view();
     } catch (const rejection& why) {
-      return {status::rejected, why.what()};
+      result = {status::rejected, why.what()};
     }
+    rows.selected.reset();
+    return result;
+  }
+
+  void finish(const host_proposal& proposal) {
+    proposal.on_done(apply(proposal));
   }
 
   /// Completes everything that is open.
@@ -372,7 +483,7 @@ struct manual_partition {
     commit();
   }
 
-  /// Lets queued removals give up waiting for a write set.
+  /// Lets queued removals give up waiting for a commit batch.
   void flush() {
     jump(expiry_delay);
   }

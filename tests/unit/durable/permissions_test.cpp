@@ -151,15 +151,17 @@ CAF_TEST_FIXTURE_SCOPE(permission_tests, guarded_vaults)
 CAF_TEST(only an administrator gets beneath the handlers and that leaves an audit line) {
   using namespace durable;
   auto record = durable::name_of(row_kind::record, ann);
-  auto forged =
-    encode(write_set{"none", 0, 1, millis::max(), {{record, encode(actor_record{7, encode(vault{999})}), true}}});
+  // The leader has not cached this actor, and ann's key has no earlier batch, so this one applies exactly once.
+  row_change minted{durable::name_of(row_kind::record, {"vault", "eve"}), encode(actor_record{7, encode(vault{999})}),
+                    true};
+  auto forged = encode(commit_batch{.id = 1, .changes = {minted}});
   auto allowed = encode(host_task{request_batch{ann, 1, 1, {}, {}, {{detail::pack(peek{})}}}});
-  const propose raw{.type = "step", .payloads = forged, .key = key_of_ann()};
+  const propose raw{.type = batch_type, .payloads = forged, .key = key_of_ann()};
   for (const auto* name : {"write", "eu"}) {
     auto port = port_for(name);
     auto needs_admin = [&](auto request) { return is_denied(call(port, std::move(request)), "administer"); };
     CAF_CHECK(needs_admin(raw));
-    CAF_CHECK(needs_admin(propose_batch{.entries = {{"step", forged, true, {}, key_of_ann()}}}));
+    CAF_CHECK(needs_admin(propose_batch{.entries = {{batch_type, forged, true, {}, key_of_ann()}}}));
     CAF_CHECK(needs_admin(close_session(first_partition, client_id{7}, 1)));
     CAF_CHECK(needs_admin(commit_proposal{first_partition, {1, 1}}));
     CAF_CHECK(needs_admin(rollback_proposal{first_partition, {1, 1}}));
@@ -187,7 +189,7 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
   }
   CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 1);
   CAF_CHECK(call(port_for("administer"), raw).ok() && has_admin_line("raw propose"));
-  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 999); // so the denied write set was a valid one
+  CAF_CHECK(call(bank->actor<vault>("eve"), peek{}).value() == 999); // so the denied batch was a valid one
 }
 
 CAF_TEST(only an administrator repairs and the audit line has no content whatever its size) {

@@ -153,6 +153,11 @@ public:
     return must(call<probe>(name, notes_of{}));
   }
 
+  /// Runs until the actor's processor has committed its opening batch.
+  void await_opening(const std::string& name) {
+    notes(name);
+  }
+
   /// Returns the last index of a partition's log.
   std::uint64_t entries(partition_id partition) {
     return status_of(leader_of(partition), partition).last.value();

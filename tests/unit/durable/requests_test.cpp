@@ -53,17 +53,20 @@ CAF_TEST(nothing of a handler is visible before its commit) {
   auto order = x.script_of([&](probe& self, context& here) {
     ++runs;
     do_everything(self, here, neighbour);
+    here.send<probe>(x.bob, note{"remote"});
     here.send_after("at once", 0s, note{"at once"});
   });
   auto open = x.call_async<probe>(x.ann, order, {.node = leader});
   x.run_for(20ms);
   auto read = x.call_async<probe>(x.ann, notes_of{});
+  auto at_neighbour = x.call_async<probe>(neighbour, notes_of{});
   x.run_for(1500ms);
   CAF_CHECK_EQUAL(runs, 1);
   CAF_CHECK(!open->done());
   CAF_CHECK(!read->done() || **read->value == "before");
   CAF_CHECK(x.mails.empty());
-  CAF_CHECK_EQUAL(x.runs.size(), 1U);
+  CAF_CHECK(!at_neighbour->done()); // its handler is part of the same commit batch
+  CAF_CHECK_EQUAL(x.runs.size() - x.runs.count("sent"), 1U);
   x.lose<>();
   CAF_CHECK(x.await(open).ok());
   x.wait_until_idle();
@@ -108,6 +111,7 @@ CAF_TEST(a deposed leader serves no read or rejection from its stale state) {
 CAF_TEST(a read appends no entry and creates no actor) {
   probe_cluster x;
   must(x.call<probe>(x.ann, note{"1"}));
+  x.await_opening(x.name_in(x.second, "other"));
   auto before = x.entries(x.first) + x.entries(x.second);
   CAF_CHECK_EQUAL(x.notes(x.ann), "1");
   CAF_CHECK_EQUAL(x.notes(x.bob), "");
@@ -154,7 +158,7 @@ CAF_TEST(each kind of exception undoes all that its handler has done) {
   CAF_CHECK(x.problems().empty());
 }
 
-CAF_TEST(an exception costs one message among those that share a write set) {
+CAF_TEST(an exception costs one message among those that share a commit batch) {
   probe_cluster x;
   std::vector<testing::pending_ptr<failure_or<done>>> open;
   for (auto i = 0; i < 9; ++i)
@@ -221,16 +225,17 @@ CAF_TEST(a request takes effect once if its leader ends between the commit and t
   CAF_CHECK_EQUAL(x.notes(x.ann), "1 2 3");
 }
 
-CAF_TEST(the pending write set of a host that has crashed takes effect once and loses no write set of the next host) {
+CAF_TEST(the pending commit batch of a host that has crashed takes effect once and loses none of the next host) {
   probe_cluster x;
   auto leader = x.leader_of(x.first);
+  x.await_opening(x.ann);
   x.lose<append_request>();
   auto one = x.call_async<probe>(x.ann, note{"1"}, {.node = leader});
   x.run_for(10ms);
   auto two = x.call_async<probe>(x.ann, note{"2"});
   CAF_REQUIRE(x.crash_host(1s));
   x.run_for(1s);
-  CAF_CHECK_GREATER(x.runs.size(), 1U);
+  CAF_CHECK_EQUAL(x.runs.size(), 1U); // the next host runs nothing until it has opened
   x.lose<>();
   CAF_CHECK_EQUAL(must(x.await(one)), 1U);
   CAF_CHECK_EQUAL(must(x.await(two)), 2U);

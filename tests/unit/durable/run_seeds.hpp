@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <sstream>
 
+#include "tests/support/noting_sink.hpp"
 #include "tests/support/seeds.hpp"
 #include "tests/unit/durable/bank_run.hpp"
 
@@ -18,6 +19,12 @@ inline bool run_seeds(void (*run)(std::uint64_t, bank_stats&), std::uint64_t usu
     std::istringstream{wish} >> first >> seeds;
   bank_stats sum;
   for (auto seed = first; seed < first + seeds; ++seed) {
+    // A new host would hide a broken invariant or a wrong cache.
+    auto check_line = [seed](const std::string& line) {
+      if (line.find("internal error") != std::string::npos)
+        CAF_ERROR("KOMMANDER_BANK_SEEDS=\"" << seed << " 1\": " << line);
+    };
+    kommander::test::noting_sink log{"durable", check_line};
     try {
       run(seed, sum);
     } catch (const std::exception& why) {

@@ -465,6 +465,7 @@ CAF_TEST(the name hashes of an adopted state still reveal a moved field) {
     auto record = decode<durable::actor_record>(stored).value();
     record.layout = durable::encode_number(hash64(name)).substr(0, 2);
     stored = encode(record);
+    x.restart(); // drops the cached record
     return x.run(x.batch_of(ann, add{1})).responses.at(0).code;
   };
   CAF_CHECK(add_with_first_field("ballast") == status::unknown_fields);

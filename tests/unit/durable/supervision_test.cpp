@@ -107,7 +107,7 @@ CAF_TEST(a handler past its time limit commits nothing and suspends its actor) {
   std::vector<incident> found;
   tally::during_add = [&] { found = tick_for(21s); };
   CAF_CHECK(run(batch_of(ann, add{5})).code == request_batch_status::failed);
-  CAF_REQUIRE(found.size() == 1 && abandoned == 1 && rows.all.empty());
+  CAF_REQUIRE(found.size() == 1 && abandoned == 1 && rows.size() == 0);
   CAF_CHECK_EQUAL(found[0].reason, "the handler of add ran for more than 20000 ms");
   CAF_CHECK(add_to(ann) == status::suspended); // before the commit
   CAF_CHECK(result_of<actor_response>(give(found[0])).code == status::success);
@@ -119,7 +119,7 @@ CAF_TEST(a handler past its time limit commits nothing and suspends its actor) {
   CAF_CHECK(result_of<actor_response>(give(found[0])).code == status::not_found); // from a node that was down
   CAF_CHECK_EQUAL(sum_of(ann), 0);
   pass_time(24h, 9);
-  CAF_CHECK_EQUAL(rows.all.size(), 1U);
+  CAF_CHECK_EQUAL(rows.size(), 1U);
 }
 
 CAF_TEST(a stalled disk and a slow effect and a shutdown suspend nothing) {
@@ -361,6 +361,7 @@ CAF_TEST(send runs once for its key and needs force during a suspension) {
 }
 
 CAF_TEST(purge reports a message that its receiver has handled and causes no duplicate) {
+  use_channels(ann);
   routes_calls = false;
   auto batch = batch_of(ann, pass{"bob"}, pass{"bob"}, pass{"bob"});
   run(batch);

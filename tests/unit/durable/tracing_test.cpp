@@ -253,8 +253,10 @@ CAF_TEST(only a committed run is a success) {
   traced_partition at;
   auto proposal = at.proposal_for(at.traced(add{1}));
   CAF_CHECK_EQUAL(at.tree(), "");
-  proposal.on_done({status::rejected, "stale"});
+  proposal.on_done({status::proposal_queue_full, "busy"});
+  at.now += proposal_backoff;
   at.take_proposal().on_done({status::disk_full, "full"});
+  at.now += disk_full_pause;
   at.proposal_for(at.traced(add{1}));
   at.restart();
   at.run(at.traced(add{1}));

@@ -264,7 +264,7 @@ CAF_TEST_FIXTURE_SCOPE_END()
 
 struct manual_waits : host_app::manual_partition {
   manual_waits() {
-    code->types = detail::describe_all<tower>();
+    restart_with<tower>();
   }
 
   durable::wait_request wait_for(std::int64_t level, std::string caller = {}) {

@@ -307,3 +307,24 @@ CAF_TEST(a copy takes small steps only beside writes and outpaces them) {
   request.fenced = true;
   CAF_CHECK_GREATER(next_rows(), 3000u);
 }
+
+CAF_TEST(a snapshot names the clock of its deadlines without changing its digest) {
+  auto undecided_rules = script_rules();
+  undecided_rules.on_deadline = {};
+  auto date_rules = script_rules();
+  date_rules.deadlines_are_dates = true;
+  direct_store undecided{undecided_rules}; // exports the same bytes as release 0.10
+  direct_store dates{date_rules};
+  direct_store steady;
+  for (auto* each : {&undecided, &dates, &steady})
+    each->apply(1, {put("a", "1", 1s)});
+  CAF_CHECK(contains(import_whole(steady, dates.snapshot().data).reason, "deadlines_are_dates is false"));
+  CAF_CHECK(contains(import_whole(dates, steady.snapshot().data).reason, "deadlines_are_dates is true"));
+  for (auto* each : {&dates, &steady}) {
+    CAF_CHECK_EQUAL(each->list(two), "");
+    CAF_CHECK_EQUAL(each->snapshot().digest, undecided.snapshot().digest);
+    CAF_CHECK(import_whole(*each, each->snapshot().data).ok);
+    CAF_CHECK(import_whole(*each, undecided.snapshot().data).ok);
+    CAF_CHECK(import_whole(undecided, each->snapshot().data).ok);
+  }
+}

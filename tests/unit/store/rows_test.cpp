@@ -9,6 +9,7 @@
 #include <fstream>
 #include <random>
 
+#include "actors/store/sync_pacer.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/text.hpp"
 #include "tests/unit/store/direct_store.hpp"
@@ -323,6 +324,27 @@ CAF_TEST(many entries or many bytes ask for a sync at once) {
   CAF_CHECK(!db.sync_delay());
   x.apply(1, {put("k", std::string(least_memory / 8, 'x'))});
   CAF_CHECK(db.sync_delay() == time_span{});
+}
+
+CAF_TEST(a long log asks for a sync although its entries write little) {
+  direct_store x;
+  auto& db = x.shared->db;
+  x.apply(1, {put("k", "")});
+  CAF_CHECK_EQUAL(db.unsynced_records(), 4u);
+  db.add_raft_log_bytes(64 << 20);
+  CAF_CHECK(db.sync_delay() == time_span{});
+  db.sync();
+  CAF_CHECK_EQUAL(db.unsynced_records(), 0u);
+}
+
+CAF_TEST(only sustained writes postpone a sync and not forever) {
+  CAF_CHECK(!row_storage::sync_pacer{}.postpones(200ms, 999));
+  row_storage::sync_pacer burst;
+  CAF_CHECK(burst.postpones(200ms, 100'000));
+  CAF_CHECK(!burst.postpones(200ms, 100'010));
+  row_storage::sync_pacer sustained;
+  for (std::uint64_t round = 1; round <= 50; ++round)
+    CAF_CHECK_EQUAL(sustained.postpones(200ms, 1000 * round), round < 50);
 }
 
 CAF_TEST(the space of replaced and dropped values becomes free) {

@@ -1,4 +1,4 @@
-#include "actors/durable/handler/actor_rows.hpp"
+#include "actors/durable/storage/actor_rows.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -20,8 +20,28 @@ std::size_t size_of(const row_change& x) {
 } // namespace
 
 void throw_corrupt_row(std::string_view name, const failure& error) {
+  if (kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts)
+    throw std::runtime_error{"a shared row of the partition is damaged: " + error.message};
   throw std::runtime_error{"a row of " + describe_actor(parse_name(name).value_or(row_name{}).actor)
                            + " is damaged: " + error.message};
+}
+
+void scan_changed_rows(const key_rows& stored, const change_map& changes, const std::string& first,
+                       const std::string& end, const actor_rows::visitor& visit) {
+  auto next = changes.lower_bound(first);
+  auto keep_going = true;
+  auto visit_changes_before = [&](const std::string& name) {
+    for (; keep_going && next != changes.end() && next->first < name; ++next)
+      if (const auto& value = next->second.value)
+        keep_going = visit(next->first, *value);
+  };
+  stored.scan({.first = first, .end = end}, [&](const row& each) {
+    visit_changes_before(each.name);
+    if (keep_going && (next == changes.end() || next->first != each.name))
+      keep_going = visit(each.name, each.value);
+    return keep_going;
+  });
+  visit_changes_before(end);
 }
 
 template <class Access>
@@ -50,22 +70,18 @@ std::optional<row_change> actor_rows::get(const std::string& name) const {
 }
 
 void actor_rows::scan(const std::string& first, const std::string& end, const visitor& visit) const {
-  auto next = changes_.lower_bound(first);
-  auto keep_going = true;
-  auto visit_changes_before = [&](const std::string& name) {
-    for (; keep_going && next != changes_.end() && next->first < name; ++next)
-      if (const auto& value = next->second.value)
-        keep_going = visit(next->first, *value);
-  };
-  track_disk_error([&] {
-    stored_rows_.scan({.first = first, .end = end}, [&](const row& each) {
-      visit_changes_before(each.name);
-      if (keep_going && (next == changes_.end() || next->first != each.name))
-        keep_going = visit(each.name, each.value);
-      return keep_going;
-    });
+  track_disk_error([&] { scan_changed_rows(stored_rows_, changes_, first, end, visit); });
+}
+
+bool actor_rows::had_row(const std::string& prefix) const {
+  auto end = prefix;
+  ++end.back();
+  auto found = false;
+  stored_rows_.scan({.first = prefix, .end = end}, [&](const row&) {
+    found = true;
+    return false;
   });
-  visit_changes_before(end);
+  return found;
 }
 
 void actor_rows::scan_outbox(const durable_id& receiver, std::uint64_t first, const visitor& visit) const {
@@ -110,18 +126,19 @@ std::optional<std::string> actor_rows::erase_range_limited(const std::string& fi
   return rest;
 }
 
-bool actor_rows::frees_space(bool state_has_shrunk) const {
-  // Every request needs a receipt, which soon expires, and a garbage row stands for rows about to be removed.
+bool actor_rows::frees_space(std::size_t state_before, std::size_t state_after) const {
+  // Every input needs a receipt, which soon expires, and a garbage row stands for rows about to be removed.
   // The history is bounded, and must not keep a handler from freeing space.
   auto is_counted = [](const row_change& x) {
     auto kind = static_cast<row_kind>(x.name.front());
     return kind != row_kind::history
            && (!x.value || (kind != row_kind::receipt && kind != row_kind::inbox && kind != row_kind::garbage));
   };
-  if (!state_has_shrunk
+  if (state_after >= state_before
       && std::ranges::none_of(changes_, [&](const auto& x) { return !x.second.value && is_counted(x.second); }))
     return false;
-  std::size_t freed = 0, needed = change_overhead_bytes; // a number with fewer digits is not a removal
+  auto freed = state_before;
+  auto needed = state_after + change_overhead_bytes; // a number with fewer digits is not a removal
   for (const auto& [name, each] : changes_)
     needed += each.value && is_counted(each) ? size_of(each) : 0;
   for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next)
@@ -144,14 +161,6 @@ void actor_rows::rollback() {
       changes_.erase(name);
   }
   changed_bytes_ = savepoint_size_;
-}
-
-std::vector<row_change> actor_rows::take_changes() {
-  std::vector<row_change> all;
-  all.reserve(changes_.size());
-  for (auto& each : std::exchange(changes_, {}))
-    all.push_back(std::move(each.second));
-  return all;
 }
 
 } // namespace kommander::durable

@@ -4,7 +4,7 @@
 /// That has a second cursor, so rows that stay due never delay new ones.
 #pragma once
 
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 #include "actors/store/partition_access.hpp"
 
 namespace kommander::durable {

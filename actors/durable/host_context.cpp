@@ -1,8 +1,25 @@
-#include "actors/durable/processor/host_context.hpp"
+#include "actors/durable/host_context.hpp"
 
 #include <algorithm>
 
+#include "actors/common/log.hpp"
+
 namespace kommander::durable {
+
+std::optional<bytes> host_context::read_shared(const shared_row_id& id) const {
+  std::optional<row> found;
+  read(id.key_hash, [&](const key_rows& rows) { found = rows.get(id.name); });
+  return found ? std::optional{found->value} : std::nullopt;
+}
+
+row_storage::deadline_page host_context::read_deadlines(std::uint8_t queue, const row_storage::deadline_cursor& first,
+                                                        time_span end) const {
+  row_storage::deadline_page page;
+  read(keys.first, [&](const key_rows& rows) {
+    page = dynamic_cast<const row_storage::deadline_reader&>(rows).scan_deadlines(queue, keys, first, end);
+  });
+  return page;
+}
 
 std::optional<std::string> host_context::find_suspension(const actor_rows& rows, const std::string& handler) const {
   // In this order, because the supervisor forgets an incident once it is stored.
@@ -50,10 +67,14 @@ earliest_deadlines earliest_deadlines::after_resume() {
   return result;
 }
 
+void log_internal_error(partition_id partition, std::string_view reason) {
+  component_logger("durable")->critical("partition {}: internal error: {}", partition.value(), reason);
+}
+
 bool host_io::is_due(millis time) {
   if (time <= now())
     return true;
-  output.wakeup = std::min(output.wakeup, time);
+  wake_at(time);
   return false;
 }
 

@@ -2,9 +2,10 @@
 #pragma once
 
 #include "actors/common/invariant.hpp"
-#include "actors/durable/handler/actor_rows.hpp"
 #include "actors/durable/runtime.hpp"
+#include "actors/durable/storage/actor_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
+#include "actors/store/partition_access.hpp"
 
 namespace kommander::durable {
 
@@ -26,6 +27,8 @@ struct host_context {
   std::function<millis()> uncertainty = {}; ///< How far `now` may be behind the real time.
   bool is_standalone = false;               ///< For `standalone_actor`, which accepts any receiver and effect.
   millis task_timeout{10'000};              ///< See `worker_context::task_timeout`.
+  /// Returns the current limit of the activation cache, which the hosts of a node share.
+  std::function<std::size_t()> cache_bytes = [] { return std::size_t{0}; };
 
   /// Returns the result of `reader(actor_rows&)`. Blocks, and throws on a disk error.
   template <class Reader>
@@ -38,8 +41,19 @@ struct host_context {
     return result;
   }
 
+  /// These two block and throw likewise.
+  [[nodiscard]] std::optional<bytes> read_shared(const shared_row_id& id) const;
+  [[nodiscard]] row_storage::deadline_page read_deadlines(std::uint8_t queue, const row_storage::deadline_cursor& first,
+                                                          time_span end) const;
+
   /// Returns why the actor may not run this handler or effect. Unset if it may.
   [[nodiscard]] std::optional<std::string> find_suspension(const actor_rows& rows, const std::string& handler) const;
+
+  /// Returns a random odd number. All have the same encoded size, so most updates leave the store's sizes alone.
+  [[nodiscard]] std::uint64_t new_version() const {
+    constexpr auto top_bit = std::uint64_t{1} << 62;
+    return top_bit | (random() % top_bit) | 1;
+  }
 
   /// Returns the end of a backoff that starts at `first` and has doubled `times` times, up to `limit`.
   [[nodiscard]] millis backoff_deadline(millis first, std::uint64_t times, millis limit) const;
@@ -73,13 +87,14 @@ enum class job_kind : std::uint8_t { request, accepted, internal };
 struct host_job {
   std::function<void()> run; ///< Runs on any thread, possibly after the host has stopped.
   std::function<void()> on_done;
+  std::string_view type = {}; ///< Whose handlers it runs: a name in `application::types`, or empty.
 };
 
+/// An entry whose key is the last hash of the partition. Every split moves that one, so a copy can throttle the writes.
 struct host_proposal {
   const char* type;
-  std::uint32_t key_hash;
   bytes payload;
-  std::function<void(const failure& result)> on_done; ///< The code may be `success`.
+  std::function<void(const failure& result)> on_done; ///< With `success`, the message is the rules' response.
 };
 
 /// A `worker_request` or a linearizable `query` to the partition that owns `key_hash`.
@@ -90,7 +105,7 @@ struct host_call {
   std::function<void(const failure_or<bytes>& response, const hlc_timestamp& query_time)> on_done;
 };
 
-/// Must end in an `effect_result` task, or in `host_state::on_effect_lost`.
+/// Must end in an `effect_result` task, or in `processor::on_effect_lost`.
 struct effect_job {
   durable_id actor;
   std::string row;
@@ -108,8 +123,12 @@ struct host_output {
   std::vector<std::function<void(const failure& result)>> readers; ///< They need a read barrier that starts now.
   std::vector<host_call> calls;
   std::vector<effect_job> effects;
-  millis wakeup = millis::max(); ///< Log time at which to call `take_output` again.
+  millis wakeup = millis::max();           ///< Log time at which to call `take_output` again.
+  std::optional<failure> fatal_error = {}; ///< If set, the host must stop, so that a new one starts from the store.
 };
+
+/// For a broken invariant or a wrong cache.
+void log_internal_error(partition_id partition, std::string_view reason);
 
 /// State shared by a host's components.
 struct host_io {
@@ -125,11 +144,15 @@ struct host_io {
   /// True if `time` has come. Otherwise schedules a wakeup for it.
   bool is_due(millis time);
 
+  void wake_at(millis time) noexcept {
+    output.wakeup = std::min(output.wakeup, time);
+  }
+
   void propose(host_proposal proposal);
 
   /// Runs `work(context)` on a pool, and then `on_done` with its result or its disk error.
   template <class Work, class Done>
-  void submit(job_kind kind, Work work, Done on_done) {
+  void submit(job_kind kind, Work work, Done on_done, std::string_view type = {}) {
     auto result = std::make_shared<failure_or<std::invoke_result_t<Work, const host_context&>>>(failure{});
     auto run = [shared = context, work = std::move(work), result] {
       try {
@@ -137,12 +160,13 @@ struct host_io {
       } catch (const run_aborted& error) {
         *result = failure{status::errored, error.what()};
       } catch (const broken_invariant& error) {
+        log_internal_error(shared->partition, error.what());
         *result = failure{status::errored, error.what()};
       } catch (const std::exception& error) {
         *result = failure{status::errored, std::string{"the leader's store cannot be read: "} + error.what()};
       }
     };
-    output.jobs[kind].push_back({std::move(run), [on_done = std::move(on_done), result] { on_done(*result); }});
+    output.jobs[kind].push_back({std::move(run), [on_done = std::move(on_done), result] { on_done(*result); }, type});
   }
 };
 

@@ -25,6 +25,14 @@ T decode_row(std::string_view name, const bytes& value) {
   return std::move(found).value();
 }
 
+/// By row name.
+using change_map = std::map<std::string, row_change, std::less<>>;
+
+/// Visits the rows in [`first`, `end`) as they are after the changes. The visitor returns false to stop.
+void scan_changed_rows(const key_rows& stored, const change_map& changes, const std::string& first,
+                       const std::string& end,
+                       const std::function<bool(const std::string& name, const bytes& value)>& visit);
+
 /// Every function throws on a disk error. `rethrow_disk_error` throws that error again later.
 class actor_rows {
 public:
@@ -39,6 +47,10 @@ public:
 
   [[nodiscard]] std::string name(row_kind kind, std::string_view suffix = {}) const {
     return name_of(kind, actor_, suffix);
+  }
+
+  [[nodiscard]] std::string receipt_row_name(std::uint64_t client) const {
+    return name(row_kind::receipt, encode_number(client));
   }
 
   [[nodiscard]] std::string channel_row_name(const durable_id& receiver) const {
@@ -99,13 +111,18 @@ public:
     return changed_bytes_ - std::min(changed_bytes_, savepoint_size_);
   }
 
-  /// True if the changes shrink the stored rows. Reads the store only if a row is erased or `state_has_shrunk`.
-  [[nodiscard]] bool frees_space(bool state_has_shrunk) const;
+  /// True if the changes and the new size of the state shrink the actor. Reads the store only if anything has shrunk.
+  [[nodiscard]] bool frees_space(std::size_t state_before, std::size_t state_after) const;
+
+  /// True if a row had this prefix before the changes.
+  [[nodiscard]] bool had_row(const std::string& prefix) const;
 
   /// Rethrows an earlier disk error, since a handler may have swallowed it.
   void rethrow_disk_error() const;
 
-  std::vector<row_change> take_changes();
+  change_map take_changes() {
+    return std::exchange(changes_, {});
+  }
 
 private:
   template <class Access>
@@ -113,7 +130,7 @@ private:
 
   const key_rows& stored_rows_;
   durable_id actor_;
-  std::map<std::string, row_change> changes_;
+  change_map changes_;
   std::map<std::string, std::optional<row_change>> undo_; ///< Entries of `changes_` at the savepoint.
   std::size_t changed_bytes_ = 0;
   std::size_t savepoint_size_ = 0;

@@ -1,4 +1,4 @@
-#include "actors/durable/processor/backlog.hpp"
+#include "actors/durable/backlog.hpp"
 
 #include "kommander/detail/overload_gate.hpp"
 

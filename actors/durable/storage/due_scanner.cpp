@@ -1,4 +1,4 @@
-#include "actors/durable/processor/due_scanner.hpp"
+#include "actors/durable/storage/due_scanner.hpp"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@ namespace kommander::durable {
 
 namespace {
 
-/// An idle partition needs audits too: its clock may jump, and a crashed host's write sets may commit late.
+/// An idle partition needs audits too, because its clock may jump.
 constexpr millis audit_interval_min{1000}, audit_interval_max{60'000};
 
 /// An audit reads this many pages per queue at most, and each one postpones the next audit.
@@ -20,12 +20,7 @@ constexpr millis bookkeeping_lag{100};
 
 row_storage::deadline_page read_page(const host_context& context, due_queue queue,
                                      const row_storage::deadline_cursor& first, time_span end) {
-  row_storage::deadline_page page;
-  context.read(context.keys.first, [&](const key_rows& rows) {
-    page = dynamic_cast<const row_storage::deadline_reader&>(rows).scan_deadlines(static_cast<std::uint8_t>(queue),
-                                                                                  context.keys, first, end);
-  });
-  return page;
+  return context.read_deadlines(static_cast<std::uint8_t>(queue), first, end);
 }
 
 /// A record without a state is kept for the rows that it numbers or counts. A batch that removes one renews its deadline.

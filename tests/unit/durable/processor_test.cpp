@@ -1,5 +1,5 @@
-/// Requests, receipts and write sets, with the test in the role of the log.
-#define CAF_SUITE durable_host
+/// Requests, receipts and commit batches, with the test in the role of the log.
+#define CAF_SUITE durable_processor
 
 #include "tests/unit/durable/manual_partition.hpp"
 
@@ -11,34 +11,38 @@ using namespace host_app;
 
 CAF_TEST_FIXTURE_SCOPE(host_tests, manual_partition)
 
-CAF_TEST(a write set with an unknown outcome is retried unchanged and never counts as failed) {
+CAF_TEST(a commit batch with an unknown outcome never counts as failed while it may still apply) {
   auto asked = batch_of(ann, add{5});
   auto first = proposal_for(asked), last = first;
-  CAF_CHECK(apply(first).code == status::success);
+  std::set<std::string> openings;
   for (auto cause : {status::proposal_timeout, status::disk_full, status::term_changed}) {
     last.on_done({cause, "no response"});
     work();
     CAF_CHECK(responses.empty() && open.proposals.empty());
-    now += proposal_backoff;
+    now += 2 * proposal_backoff;
     last = take_proposal();
-    CAF_CHECK(last.payload == first.payload);
+    openings.emplace(last.payload.view());
   }
-  now += 2 * write_set_ttl;
+  CAF_CHECK_EQUAL(openings.size(), 1U);
+  CAF_CHECK(apply(first).code == status::success);
+  now += 2min;
   auto retry = give(asked);
-  last.on_done(apply(last));
+  finish(last);
+  pass_time(1s);
   CAF_CHECK(result_of(retry).code == request_batch_status::handled);
   CAF_CHECK_EQUAL(sum_of(ann), 5);
 }
 
-CAF_TEST(a write set that the log rejects at its first attempt fails with the cause) {
+CAF_TEST(a commit batch that the log rejects at its first attempt fails with the cause) {
   auto task = give(batch_of(ann, add{5}));
   take_proposal().on_done({status::disk_full, "full"});
   auto ended = result_of(task);
   CAF_CHECK(ended.code == request_batch_status::failed && ended.error.code == status::disk_full);
+  pass_time(proposal_backoff);
   CAF_CHECK_EQUAL(sum_of(ann), 0);
 }
 
-CAF_TEST(messages that wait for a write set share the next one) {
+CAF_TEST(messages that wait for a commit batch share the next one) {
   for (auto i = 0; i < 11; ++i)
     give(batch_of(ann, add{1}));
   CAF_CHECK(open.proposals.size() == 1 && responses.empty());
@@ -47,14 +51,15 @@ CAF_TEST(messages that wait for a write set share the next one) {
   CAF_CHECK_EQUAL(sum_of(ann), 11);
 }
 
-CAF_TEST(a write set of a crashed host and its retry by the next one count once) {
+CAF_TEST(a commit batch of a crashed host and its retry by the next one count once) {
   auto asked = batch_of(ann, add{5});
   auto left = proposal_for(asked);
-  restart();
+  restart_unopened();
   auto again = give(asked);
   auto other = batch_of(ann, add{1});
   other.client_id = 9;
   CAF_CHECK(apply(left).code == status::success);
+  pass_time(proposal_backoff, 2);
   CAF_CHECK(result_of(again).code == request_batch_status::handled);
   CAF_CHECK(run(other).code == request_batch_status::handled);
   CAF_CHECK(apply(left).code == status::rejected);
@@ -62,24 +67,29 @@ CAF_TEST(a write set of a crashed host and its retry by the next one count once)
 }
 
 CAF_TEST(the timers and messages of a crashed host are found although they commit late) {
+  use_channels(ann);
   auto left = proposal_for(batch_of(ann, remind{}, pass{"bob"}));
-  restart();
+  restart_unopened();
+  auto opening = take_proposal();
   pass_time(1s, 5);
   apply(left);
+  finish(opening);
   pass_time(1s, 56);
   CAF_CHECK(sum_of(ann) == 1 && sum_of(bob) == 1);
 }
 
-CAF_TEST(a read runs again if a write set of a crashed host precedes its barrier) {
+CAF_TEST(a read sees a commit batch of a crashed host that precedes the opening) {
   auto left = proposal_for(batch_of(ann, add{5}));
-  restart();
+  restart_unopened();
   auto reading = give(batch_of(ann, look{}));
-  CAF_CHECK(responses.empty() && open.proposals.empty());
+  CAF_CHECK(responses.empty() && open.readers.empty());
   apply(left);
+  pass_time(proposal_backoff, 2);
   CAF_CHECK_EQUAL(sum_in(result_of(reading)), 5);
 }
 
 CAF_TEST(a batch with an unknown outcome takes no effect after a later read) {
+  work(); // a later opening would already take the log past the deadline
   auto lost = batch_of(ann, add{5}), later = batch_of(ann, look{});
   later.unknown_until = lost.deadline;
   later.deadline += 20s;
@@ -111,7 +121,7 @@ CAF_TEST(a receipt outlives each copy of its batches) {
   CAF_CHECK(run(asked).code == request_batch_status::handled);
   pass_time(31min);
   flush();
-  CAF_CHECK_EQUAL(rows.all.size(), 1U);
+  CAF_CHECK_EQUAL(rows.size(), 1U);
   CAF_CHECK(run(asked).code == request_batch_status::bad_deadline);
   CAF_CHECK_EQUAL(sum_of(ann), 6);
 }
@@ -149,8 +159,11 @@ CAF_TEST(a late cleanup does not remove a receipt that has been renewed) {
   now += expiry_delay;
   auto removal = take_proposal();
   auto asked = batch_of(ann, add{5});
-  run(asked);
-  removal.on_done(apply(removal));
+  give(asked);
+  finish(removal);
+  commit();
+  CAF_CHECK(apply(removal).code == status::rejected);
+  restart();
   run(asked);
   CAF_CHECK_EQUAL(sum_of(ann), 6);
 }
@@ -158,6 +171,10 @@ CAF_TEST(a late cleanup does not remove a receipt that has been renewed) {
 CAF_TEST(a host writes nothing during an upgrade and guards the old keys afterwards) {
   add_once();
   run(batch_of(bob, vanish{}));
+  std::erase_if(rows.all, [](const auto& each) { return rows_in_memory::is_shared(each.first); });
+  for (const auto& actor : {ann, bob})
+    rows.put(
+      {name_of(row_kind::receipt, actor, encode_number(7)), encode(request_receipt{1, now + 10s}), false, now + 10s});
   for (auto [name, each] : decltype(rows.all){rows.all})
     rows.put({name, unpack_guarded(each.value).content, each.listed, name[0] == 'a' ? std::nullopt : each.deadline});
   auto before = rows.all;
@@ -171,7 +188,7 @@ CAF_TEST(a host writes nothing during an upgrade and guards the old keys afterwa
   jump(48h), flush();
   CAF_CHECK_EQUAL(add_once(), 1);
   pass_time(25h), flush();
-  CAF_CHECK_EQUAL(rows.all.size(), 1U);
+  CAF_CHECK_EQUAL(rows.size(), 1U);
   CAF_CHECK_EQUAL(add_once(), 2);
 }
 
@@ -191,7 +208,7 @@ CAF_TEST(the correction of a slow log clock fires no timer early) {
   CAF_CHECK_EQUAL(sum_of(ann), 3);
 }
 
-CAF_TEST(a late write set does not find the missing record that it expects) {
+CAF_TEST(a late commit batch does not find the missing record that it expects) {
   auto asked = batch_of(ann, add{5});
   asked.deadline = now + 1h;
   auto left = proposal_for(asked);
@@ -200,11 +217,11 @@ CAF_TEST(a late write set does not find the missing record that it expects) {
   gone.client_id = 9;
   gone.deadline = now;
   run(gone);
-  for (auto i = 0; i < 100 && !rows.all.empty(); ++i) {
+  for (auto i = 0; i < 100 && rows.size() != 0; ++i) {
     CAF_CHECK(apply(left).code == status::rejected);
     pass_time(2s);
   }
-  CAF_CHECK(rows.all.empty());
+  CAF_CHECK(rows.size() == 0);
   CAF_CHECK(apply(left).code == status::rejected);
 }
 
@@ -220,7 +237,7 @@ CAF_TEST(an error of the disk rejects nothing even if the handler catches it) {
   CAF_CHECK_EQUAL(sum_of(ann), 1);
 }
 
-CAF_TEST(the largest write set fits into a payload and its receipt into a row) {
+CAF_TEST(the largest commit batch fits into a payload and its receipt into a row) {
   constexpr auto most = durable_message_bytes_max - 100;
   auto asked = batch_of(ann, fill{1, 255'000}, fill{3, most - 1000, durable_state_bytes_max - 100, most});
   asked.requests[1].key = "once";
@@ -233,7 +250,7 @@ CAF_TEST(the largest write set fits into a payload and its receipt into a row) {
   CAF_CHECK(run(batch_of(ann, fill{100'000})).responses.at(0).code == status::payload_too_large);
 }
 
-CAF_TEST(a table behaves like a map through rejections and shared write sets) {
+CAF_TEST(a table behaves like a map through rejections and shared commit batches) {
   std::mt19937_64 random{5};
   const std::vector<std::string> texts{"", std::string(1, '\0'), "a", std::string{"a\0b", 3}, "a\xff", "b"};
   auto any_cell = [&] { return cell{texts[random() % texts.size()], static_cast<std::int64_t>(random() % 7) - 3}; };
@@ -259,22 +276,25 @@ CAF_TEST(a table behaves like a map through rejections and shared write sets) {
     CAF_REQUIRE(std::ranges::equal(run(asked).responses, expected, {}, &actor_response::payload));
   }
   pass_time(1min), flush();
-  CAF_CHECK_EQUAL(rows.all.size(), 1 + model.size());
+  CAF_CHECK_EQUAL(rows.size(), 1 + model.size());
 }
 
 CAF_TEST(a batch that would change another actor commits nothing) {
-  run(batch_of(bob, add{1}));
-  auto record = name_of(row_kind::record, bob);
+  run(batch_of(bob, add{1}, fill{1}));
+  auto target = rows.all.lower_bound(name_of(row_kind::table, bob))->first;
   auto collect_as = [&](const durable_id& owner) {
-    rows.put_in_queue({name_of(row_kind::garbage, owner), encode(garbage_row{record, record + '\1'}), false, now},
+    rows.put_in_queue({name_of(row_kind::garbage, owner), encode(garbage_row{target, target + '\1'}), false, now},
                       static_cast<std::uint8_t>(due_queue::effects));
     restart();
     pass_time(1s);
   };
   collect_as(ann);
-  CAF_CHECK(rows.count(row_kind::garbage) == 1U && sum_of(bob) == 1);
-  collect_as(bob); // the same row passes the check at the record's owner
+  CAF_CHECK(rows.count(row_kind::garbage) == 1U && rows.all.contains(target) && sum_of(bob) == 1);
+  collect_as(bob); // the same row passes the check at the table's owner
   CAF_CHECK_EQUAL(rows.count(row_kind::garbage), 1U);
+  target = name_of(row_kind::record, bob); // not even its owner may remove this behind the cache
+  collect_as(bob);
+  CAF_CHECK(rows.all.contains(name_of(row_kind::garbage, bob)) && sum_of(bob) == 1);
 }
 
 CAF_TEST(tasks and entries of any other sender are rejected) {
@@ -290,9 +310,9 @@ CAF_TEST(tasks and entries of any other sender are rejected) {
   CAF_CHECK(is_rejected(give(bundle{})));
   CAF_CHECK(is_rejected(give(host_task{std::in_place_index<1>})));
   CAF_CHECK(is_rejected(give(resolve_request{"x"})));
-  for (const auto* type : {write_set_type, cleanup_type})
-    CAF_CHECK(apply({type, 0, bytes{"hello"}, {}}).code == status::rejected);
-  CAF_CHECK(rows.all.empty());
+  for (const auto* type : {batch_type, removal_batch_type, write_set_type, cleanup_type})
+    CAF_CHECK(apply({type, bytes{"hello"}, {}}).code == status::rejected);
+  CAF_CHECK(rows.size() == 0);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
