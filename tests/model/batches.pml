@@ -1,11 +1,12 @@
-/* Commit batches and receipts of a partition processor (actors/durable/processor.md).
+/* Commit batches of a partition processor (actors/durable/processor.md). README.md maps each action to the code.
  *
  * A client sends requests to one actor. The state is the set of the writes that the actor has handled, and each response
- * is that state. Request n has deadline n. The client may give up at any time, and every request that it has sent may
- * arrive again. Up to two entries are in flight. They may be lost, reordered, or outlive their processor.
+ * is that state. Request n has deadline n. The client may retry or give up at any time. Two batches and an opening batch
+ * may be in flight. They may be lost, reordered, or outlive their processor. receipts.pml refines the single receipt.
  *
- * Options: REQUESTS, READS (a set: the requests that only read), OTHER_CLIENT (the last request is a read of another
- * client), FAULTS, EXPIRY (the highest time) and BUG. */
+ * Options: REQUESTS (at most 3), READS (a set: the requests that only read), OTHER_CLIENT (the last request is a read of
+ * another client), OTHER_BATCHES (of other actors), TIMER (write n replaces the timer with one that is due after time n),
+ * TIME_MAX, FAULTS and BUG. */
 #ifndef REQUESTS
 #define REQUESTS 2
 #endif
@@ -15,6 +16,15 @@
 #ifndef OTHER_CLIENT
 #define OTHER_CLIENT 0
 #endif
+#ifndef OTHER_BATCHES
+#define OTHER_BATCHES 0
+#endif
+#ifndef TIMER
+#define TIMER 0
+#endif
+#ifndef TIME_MAX
+#define TIME_MAX 1
+#endif
 #ifndef FAULTS
 #define FAULTS 1
 #endif
@@ -22,290 +32,421 @@
 #define BUG 0
 #endif
 
-#define NO_PREDECESSOR 1
-#define IDS_ARE_COUNTED 2
-#define NO_OPENING_ENTRY 3
-#define NO_FENCE 4
-#define CACHE_SURVIVES_FAILURE 5
-#define RUN_SURVIVES_FAILURE 6
-#define RESPONSE_BEFORE_COMMIT 7
-#define DUPLICATE_BEFORE_COMMIT 8
-#define READ_BEFORE_COMMIT 9
-#define NO_BARRIER 10
-#define READ_WITHOUT_RECEIPT 11
-#define LOWER_SEQUENCE_RUNS 12
-#define RECEIPTS_NOT_MOVED 13
-#define MOVE_LOSES_TIME 14
-#define RECEIPT_EXPIRES_EARLY 15
-#define DEADLINE_NOT_CHECKED 16
+mtype = { NO_PREDECESSOR, IDS_ARE_COUNTED, NO_FIRST_OPENING, NO_FENCE, UNKNOWN_IS_FAILURE, READ_REPLACES_OPENING,
+          PREFIX_IS_DISCARDED, OPENING_COMMITS_ALL, CACHE_SURVIVES_DISCARD, RUN_AHEAD_SURVIVES, SURVIVOR_IS_REJECTED,
+          RESPONSE_BEFORE_COMMIT, DUPLICATE_BEFORE_COMMIT, READ_BEFORE_COMMIT, NO_BARRIER, READ_WITHOUT_RECEIPT,
+          RETRY_IS_CERTAIN, UNKNOWN_ENDS_BY_CLOCK, MOVE_LOSES_TIME, RECEIPT_EXPIRES_EARLY, DEADLINE_NOT_CHECKED,
+          TIMER_FROM_STORE, TIMER_NOT_MOVED, ANY_DEADLINE }
 
 #define BIT(n) (1 << (n))
 #define IS_FOREIGN(request) (OTHER_CLIENT && (request) == REQUESTS)
 #define IS_READ(request) ((READS >> (request) & 1) || IS_FOREIGN(request))
-#define NEXT_BATCH 255
-#define SLOTS 2
+
+/* A state has a bit for each request, and these. */
+#define SUCCESSOR_WRITE 1
+#define FIRED(timer) BIT(4 + (timer))
+#define LAST_WRITE(state) ((state) & 8 -> 3 : ((state) & 4 -> 2 : (state) >> 1 & 1))
+
+/* An input is a request, or this. */
+#define DUE_ROW 4
 
 typedef Rows {
-  byte head; /* id of the last batch */
   byte state;
-  byte receipt; /* the client's highest sequence at this actor, or 0 */
+  byte receipt; /* the client's highest number, or 0 */
   byte response;
+  byte timer;
 }
 
-typedef Entry {
-  Rows rows; /* a head of 0 marks a free slot */
+typedef Batch {
+  byte id; /* 0: none */
   byte predecessor;
-  byte replaced_state; /* stands for the sizes of the rows that replicas overwrite without reading */
+  bool is_opening;
+  Rows rows;
+  byte replaced_state; /* stands for the sizes of the records that replicas overwrite without reading */
   byte time;
-  byte fence;
+  byte inputs;
+  bool is_applied;
 }
 
-mtype = {stopped, opening, serving};
-
-typedef Processor {
-  mtype phase = stopped;
-  Rows cache;
-  byte fence;     /* term and generation */
-  byte clock;
-  bool is_committed; /* its last proposed batch */
-  byte proposed_state;
-  bool has_batch; /* the cache has changes that are not proposed yet */
-  byte running;   /* the request whose handler is on the pool, or 0 */
-  byte run_state; /* its private buffer */
-  byte reply_to;  /* the request whose response is held back, or 0 */
-  byte reply;
-  byte reply_after; /* id of the batch that it waits for, or 0 */
-  bool needs_barrier;
-}
-
+/* The log. */
 Rows store;
-byte fence, faults;
+byte head; /* id of the last applied batch */
 byte log_time = 1;
-Entry entries[SLOTS];
-Processor nodes[2]; /* the leader, and a deposed one */
-#define self nodes[x]
-#define LEADER (fence % 2)
+Batch entries[3];
+byte faults, other_batches;
 
-byte current = 1;   /* the client's request */
-byte follows_unknown; /* set of the requests that were sent while an earlier outcome was unknown */
-byte observed;      /* the last response */
-byte observed_by;   /* its request */
-byte acknowledged;  /* the writes that were committed when the current request began */
+/* The processor. */
+bool is_deposed;
+byte clock = 1;
+byte committed_time;
+byte opening;      /* id of the opening batch, or 0 if the pipeline is open */
+byte last_applied; /* 0 until the first opening has ended */
+Rows committed, cache;
+Batch in_flight[2];
+byte joined;     /* set of the inputs in the open batch */
+byte at_barrier; /* set of the reads that wait for a read barrier */
+byte reply[DUE_ROW + 1];
+byte running; /* the input whose handler is on the pool, or 0 */
+byte seen_state, seen_timer;
+bool is_ahead, needs_receipt;
+#define FINISHED (in_flight[0].inputs | in_flight[1].inputs | joined | at_barrier)
 
-hidden byte id, slot;
+/* The client. */
+byte current = 1;
+byte attempts;         /* of the current request, that may have had an effect; 2 stands for more */
+byte unknown_until[5]; /* by request: the last earlier one with an unknown outcome */
+byte not_applied;      /* set of the requests that it has reported as such */
+byte observed;         /* the last response */
+byte observed_by;      /* its request */
+byte acknowledged;     /* the writes that were committed when the current request began */
+
+hidden Batch no_batch, next;
+hidden byte new_id, slot, each;
 
 inline copy_rows(to, from) {
-  to.head = from.head;
   to.state = from.state;
   to.receipt = from.receipt;
-  to.response = from.response
+  to.response = from.response;
+  to.timer = from.timer
 }
 
-/* -- the log --------------------------------------------------------------------------------------------------------- */
-
-Rows no_rows;
-
-inline drop(entry) {
-  copy_rows(entry.rows, no_rows);
-  entry.predecessor = 0;
-  entry.replaced_state = 0;
-  entry.time = 0;
-  entry.fence = 0
-}
-
-inline confirm(proposer) {
-  proposer.reply_after = (proposer.reply_after == store.head -> 0 : proposer.reply_after);
-  if
-  :: proposer.cache.head == store.head -> proposer.is_committed = true; proposer.phase = serving
-  :: else
-  fi
-}
-
-inline apply(entry) {
-  if
-  :: (entry.fence == fence || BUG == NO_FENCE) && (entry.predecessor == store.head || BUG == NO_PREDECESSOR) ->
-     assert(entry.replaced_state == store.state);
-     /* No committed write is lost. */
-     assert((store.state & ~entry.rows.state) == 0);
-     /* A request with an unknown outcome takes effect before the later ones, or never. */
-     assert(((entry.rows.state ^ observed) & (BIT(observed_by) - 1)) == 0);
-     copy_rows(store, entry.rows);
-     log_time = (entry.time > log_time -> entry.time : log_time);
-     confirm(nodes[entry.fence % 2])
-  :: else
-  fi;
-  drop(entry)
-}
-
-/* -- the processor --------------------------------------------------------------------------------------------------- */
-
-#define HAS_FREE_SLOT (entries[0].rows.head == 0 || entries[1].rows.head == 0)
-#define IS_IN_USE(n) (entries[n].rows.head == id || entries[n].predecessor == id || nodes[n].cache.head == id || \
-                      nodes[n].reply_after == id)
-
-inline propose() {
-  id = 1; /* any id that is not in use is as good as a random one */
-  do
-  :: store.head == id || IS_IN_USE(0) || IS_IN_USE(1) -> id++
-  :: else -> break
-  od;
-  slot = (entries[0].rows.head == 0 -> 0 : 1);
-  entries[slot].predecessor = self.cache.head;
-  self.cache.head = (BUG == IDS_ARE_COUNTED -> self.cache.head + 1 : id);
-  copy_rows(entries[slot].rows, self.cache);
-  entries[slot].replaced_state = self.proposed_state;
-  entries[slot].time = self.clock;
-  entries[slot].fence = self.fence;
-  self.proposed_state = self.cache.state;
-  self.has_batch = false;
-  self.is_committed = false;
-  self.reply_after = (self.reply_after == NEXT_BATCH -> self.cache.head : self.reply_after)
-}
-
-inline forget_reply() {
-  self.reply_to = 0;
-  self.reply = 0;
-  self.reply_after = 0;
-  self.needs_barrier = false
-}
-
-/* Discards everything that is not committed. The first batch is empty: it cuts off the entries that are still in flight. */
-inline open() {
-  forget_reply();
-  if
-  :: BUG == CACHE_SURVIVES_FAILURE && self.phase == serving -> self.cache.head = store.head
-  :: else -> copy_rows(self.cache, store)
-  fi;
-  self.proposed_state = self.cache.state;
-  self.running = (BUG == RUN_SURVIVES_FAILURE -> self.running : 0);
-  self.run_state = (self.running -> self.run_state : 0);
-  self.clock = log_time;
-  self.has_batch = (BUG != NO_OPENING_ENTRY);
-  self.is_committed = !self.has_batch;
-  self.phase = (self.has_batch -> opening : serving)
-}
-
-/* A response waits for every change that it may have seen. */
-inline hold_reply(request, value, bug) {
-  self.reply_to = request;
-  self.reply = value;
-  self.reply_after = (self.has_batch -> NEXT_BATCH : (self.is_committed -> 0 : self.cache.head));
-  self.reply_after = (BUG == bug -> 0 : self.reply_after);
-  self.needs_barrier = false
-}
-
-inline request_arrives(request) {
-  if
-  :: request == self.cache.receipt -> hold_reply(request, self.cache.response, DUPLICATE_BEFORE_COMMIT)
-  :: request < self.cache.receipt && BUG != LOWER_SEQUENCE_RUNS
-  :: request < self.clock && BUG != DEADLINE_NOT_CHECKED
-  :: else ->
-     assert((self.cache.state & BIT(request)) == 0); /* at most once */
-     self.running = request;
-     self.run_state = self.cache.state | (IS_READ(request) -> 0 : BIT(request))
-  fi
-}
-
-inline run_finishes() {
-  assert((self.run_state & ~BIT(self.running)) == self.cache.state); /* what the handler has read still holds */
-  if
-  :: IS_READ(self.running) && (!(follows_unknown & BIT(self.running)) || BUG == READ_WITHOUT_RECEIPT) ->
-     hold_reply(self.running, self.run_state, READ_BEFORE_COMMIT);
-     self.needs_barrier = (BUG != NO_BARRIER)
-  :: else ->
-     self.cache.state = self.run_state;
-     self.cache.receipt = self.running;
-     self.cache.response = self.run_state;
-     self.has_batch = true;
-     hold_reply(self.running, self.run_state, RESPONSE_BEFORE_COMMIT)
-  fi;
-  self.running = 0;
-  self.run_state = 0
-}
-
-#define IS_EXPIRED (self.cache.receipt != 0 && self.cache.receipt < self.clock + (BUG == RECEIPT_EXPIRES_EARLY))
-
-inline expire_receipt() {
-  self.cache.receipt = 0;
-  self.cache.response = 0;
-  self.has_batch = true
-}
-
-/* The previous processor does not notice. */
-inline change_leader() {
-  faults++;
-  fence++;
-  x = LEADER;
-  self.fence = fence;
-  open()
-}
-
-/* The other partition has a chain of its own. */
-inline split_or_merge() {
-  store.head = 0;
-  store.receipt = (BUG == RECEIPTS_NOT_MOVED -> 0 : store.receipt);
-  log_time = (BUG == MOVE_LOSES_TIME -> 1 : log_time);
-  change_leader()
+inline copy_batch(target, source) {
+  target.id = source.id;
+  target.predecessor = source.predecessor;
+  target.is_opening = source.is_opening;
+  copy_rows(target.rows, source.rows);
+  target.replaced_state = source.replaced_state;
+  target.time = source.time;
+  target.inputs = source.inputs;
+  target.is_applied = source.is_applied
 }
 
 /* -- the client ------------------------------------------------------------------------------------------------------ */
 
-inline next_request() {
+inline next_request(is_unknown) {
+  unknown_until[current + 1] = (is_unknown -> current : unknown_until[current]);
   current++;
-  acknowledged = store.state
+  attempts = 0;
+  acknowledged = (current <= REQUESTS -> store.state : 0)
 }
 
-inline respond() {
-  assert((self.reply & ~store.state) == 0); /* only committed writes */
+inline respond(request, value) {
+  assert((value & ~store.state) == 0); /* only committed writes */
   if
-  :: self.reply_to == current ->
-     assert((acknowledged & ~self.reply) == 0); /* all earlier writes */
-     observed = self.reply;
+  :: request == current && current <= REQUESTS ->
+     assert((acknowledged & ~value) == 0); /* all earlier writes */
+     observed = value;
      observed_by = (IS_FOREIGN(current) -> 0 : current);
-     next_request()
+     next_request(false)
+  :: else
+  fi
+}
+
+/* The only attempt is rejected, before its run or after a discard. */
+inline report_not_applied() {
+  assert((store.state & BIT(current)) == 0);
+  not_applied = not_applied | BIT(current);
+  next_request(false)
+}
+
+/* -- the log --------------------------------------------------------------------------------------------------------- */
+
+#define HAS_FREE_SLOT (entries[2].id == 0)
+
+inline propose() {
+  next.time = clock;
+  slot = (entries[0].id == 0 -> 0 : (entries[1].id == 0 -> 1 : 2));
+  if
+  :: !is_deposed -> copy_batch(entries[slot], next)
+  :: else -> next.is_applied = (BUG == NO_FENCE) /* in a partition that the actor has left */
+  fi
+}
+
+inline drop(position) {
+  for (slot : position .. 1) {
+    copy_batch(entries[slot], entries[slot + 1])
+  }
+  copy_batch(entries[2], no_batch)
+}
+
+inline write_rows(batch) {
+  assert(batch.replaced_state == store.state);
+  assert((store.state & ~batch.rows.state) == 0); /* no committed write is lost */
+  assert((batch.rows.state & not_applied) == 0);
+  /* A request with an unknown outcome takes effect before the later ones, or never. */
+  assert(((batch.rows.state ^ observed) & (BIT(observed_by) - 1) & ~SUCCESSOR_WRITE) == 0);
+  copy_rows(store, batch.rows)
+}
+
+inline apply(entry) {
+  if
+  :: entry.predecessor == head || BUG == NO_PREDECESSOR ->
+     if
+     :: !entry.is_opening -> write_rows(entry)
+     :: else
+     fi;
+     head = entry.id;
+     log_time = (entry.time > log_time -> entry.time : log_time);
+     in_flight[0].is_applied = in_flight[0].is_applied || in_flight[0].id == head;
+     in_flight[1].is_applied = in_flight[1].is_applied || in_flight[1].id == head;
+     /* The last timer has fired, or is still stored. */
+     each = LAST_WRITE(store.state);
+     assert(!TIMER || store.timer == (store.state & FIRED(each) -> 0 : each))
+  :: else
+  fi
+}
+
+/* -- runs ------------------------------------------------------------------------------------------------------------ */
+
+/* A local message may start a run ahead of the log at any time, and that run takes the other inputs too. */
+#define MAY_RUN (opening == 0 && running == 0)
+
+inline start_run(input) {
+  running = input;
+  seen_state = cache.state;
+  is_ahead = (FINISHED != 0)
+}
+
+inline end_run() {
+  running = 0;
+  seen_state = 0;
+  seen_timer = 0;
+  is_ahead = false;
+  needs_receipt = false
+}
+
+#define IS_SETTLED(n) (unknown_until[n] == 0 || IS_FOREIGN(n) || \
+                       (BUG == UNKNOWN_ENDS_BY_CLOCK -> clock : committed_time) > unknown_until[n])
+
+/* A duplicate of a finished run's input joins its original instead. */
+#define MAY_ARRIVE(n) (n <= current && n <= REQUESTS && !(not_applied & BIT(n)) && \
+                       (!(FINISHED & BIT(n)) || (BUG == DUPLICATE_BEFORE_COMMIT && n == cache.receipt)))
+
+inline request_arrives(number) {
+  attempts = (number == current && attempts < 2 -> attempts + 1 : attempts);
+  if
+  :: number == cache.receipt -> respond(number, cache.response)
+  :: number < cache.receipt
+  :: number > cache.receipt && number < clock && BUG != DEADLINE_NOT_CHECKED
+  :: else ->
+     assert((cache.state & BIT(number)) == 0); /* at most once */
+     start_run(number);
+     needs_receipt = !IS_READ(number) || (!IS_SETTLED(number) && BUG != READ_WITHOUT_RECEIPT)
+  fi
+}
+
+/* The scanner's list may be of any age, so the run reads the row again. */
+#define TIMER_ROW (BUG == TIMER_FROM_STORE -> store.timer : cache.timer)
+#define IS_TIMER_DUE (TIMER_ROW != 0 && (BUG == ANY_DEADLINE -> 1 : TIMER_ROW) < clock)
+
+inline fire_timer() {
+  assert((cache.state & FIRED(seen_timer)) == 0);                      /* at most once */
+  assert(seen_timer == LAST_WRITE(cache.state) && seen_timer < clock); /* not replaced, and not early */
+  cache.state = cache.state | FIRED(seen_timer);
+  cache.timer = 0
+}
+
+inline run_finishes() {
+  assert(seen_state == cache.state); /* what the handler has read still holds */
+  if
+  :: running == DUE_ROW -> fire_timer()
+  :: IS_READ(running)
+  :: else ->
+     cache.state = cache.state | BIT(running);
+     cache.timer = (TIMER -> running : 0)
+  fi;
+  reply[running] = cache.state;
+  cache.receipt = (needs_receipt -> running : cache.receipt);
+  cache.response = (needs_receipt -> cache.state : cache.response);
+  if
+  :: needs_receipt || running == DUE_ROW || (is_ahead && BUG != READ_BEFORE_COMMIT) -> joined = joined | BIT(running)
+  :: else -> at_barrier = at_barrier | BIT(running)
+  fi;
+  end_run()
+}
+
+inline complete(decided, is_success) {
+  for (each : 1 .. DUE_ROW) {
+    if
+    :: is_success && (decided & BIT(each)) -> respond(each, reply[each])
+    :: else
+    fi;
+    reply[each] = (decided & BIT(each) -> 0 : reply[each])
+  }
+  decided = 0
+}
+
+#define IS_EXPIRED (cache.receipt != 0 && cache.receipt == committed.receipt && \
+                    cache.receipt < clock + (BUG == RECEIPT_EXPIRES_EARLY))
+
+/* -- the pipeline ---------------------------------------------------------------------------------------------------- */
+
+#define NAMES(batch) (batch.id == new_id || batch.predecessor == new_id)
+
+/* Any id that is not in use is as good as a random one. */
+inline choose_id() {
+  new_id = 1;
+  do
+  :: head == new_id || last_applied == new_id || NAMES(in_flight[0]) || NAMES(in_flight[1]) ||
+     NAMES(entries[0]) || NAMES(entries[1]) || NAMES(entries[2]) -> new_id++
+  :: else -> break
+  od
+}
+
+#define HAS_CHANGES (joined != 0 || (in_flight[0].id == 0 && cache.receipt != committed.receipt))
+#define MAY_SEAL (opening == 0 && in_flight[1].id == 0 && HAS_FREE_SLOT && (HAS_CHANGES || other_batches < OTHER_BATCHES))
+
+inline seal_batch() {
+  other_batches = other_batches + !HAS_CHANGES;
+  choose_id();
+  copy_batch(next, no_batch);
+  next.predecessor = (in_flight[0].id -> in_flight[0].id : last_applied);
+  next.id = (BUG == IDS_ARE_COUNTED -> next.predecessor + 1 : new_id);
+  next.replaced_state = (in_flight[0].id -> in_flight[0].rows.state : committed.state);
+  copy_rows(next.rows, cache);
+  propose();
+  next.inputs = joined;
+  joined = 0;
+  slot = (in_flight[0].id != 0);
+  copy_batch(in_flight[slot], next)
+}
+
+inline commit_oldest() {
+  last_applied = in_flight[0].id;
+  copy_rows(committed, in_flight[0].rows);
+  complete(in_flight[0].inputs, true);
+  copy_batch(in_flight[0], in_flight[1]);
+  copy_batch(in_flight[1], no_batch)
+}
+
+inline forget_batches() {
+  joined = joined | in_flight[0].inputs | in_flight[1].inputs;
+  complete(joined, false);
+  copy_batch(in_flight[0], no_batch);
+  copy_batch(in_flight[1], no_batch)
+}
+
+/* An input that returns to its queue is like an attempt that has not arrived yet: it may run, or be rejected. */
+inline discard_all() {
+  each = (FINISHED & ~at_barrier) | (is_ahead || BUG == SURVIVOR_IS_REJECTED -> BIT(running) : 0);
+  attempts = ((each & BIT(current)) && attempts == 1 -> 0 : attempts);
+  forget_batches();
+  if
+  :: is_ahead && BUG != RUN_AHEAD_SURVIVES -> end_run()
   :: else
   fi;
-  forget_reply()
+  if
+  :: BUG != CACHE_SURVIVES_DISCARD -> copy_rows(cache, committed)
+  :: else
+  fi
 }
 
-inline give_up() {
-  next_request();
-  follows_unknown = follows_unknown | (IS_FOREIGN(current) -> 0 : BIT(current))
+inline begin_opening() {
+  choose_id();
+  opening = new_id
 }
 
-#define IS_IDLE (self.phase == serving && self.running == 0)
+#define IS_ATTEMPT(n) (entries[n].id == opening && entries[n].predecessor == head)
+#define MAY_READ_LAST_BATCH (opening != 0 && opening != head && HAS_FREE_SLOT && !IS_ATTEMPT(0) && !IS_ATTEMPT(1))
 
-/* Each step first chooses `x`, which is a node or a slot. */
+inline read_last_batch() {
+  do
+  :: head != 0 && (in_flight[0].id == head || in_flight[1].id == head) && BUG != PREFIX_IS_DISCARDED -> commit_oldest()
+  :: else -> break
+  od;
+  /* No batch of a crashed processor follows an opening. */
+  assert(last_applied == 0 || last_applied == head || BUG == PREFIX_IS_DISCARDED);
+  copy_batch(next, no_batch);
+  next.id = opening;
+  next.predecessor = head;
+  next.is_opening = true;
+  propose()
+}
+
+#define IS_OPENED (opening == head || (BUG == NO_FIRST_OPENING && last_applied == 0) || \
+                   (BUG == READ_REPLACES_OPENING && last_applied != 0 && last_applied == head))
+
+inline finish_opening() {
+  if
+  :: last_applied == 0 ->
+     copy_rows(committed, store);
+     copy_rows(cache, store)
+  :: in_flight[0].id != 0 -> discard_all()
+  :: else
+  fi;
+  last_applied = head;
+  committed_time = log_time;
+  opening = 0
+}
+
+/* -- faults ---------------------------------------------------------------------------------------------------------- */
+
+#define MAY_FAIL (faults < FAULTS)
+#define AWAITS_RESULT (opening == 0 && in_flight[0].id != 0)
+
+/* An election, a split or a merge. The processor does not notice, but none of its entries passes the fence. */
+inline depose() {
+  is_deposed = true;
+  for (slot : 0 .. 2) {
+    copy_batch(entries[slot], no_batch)
+  }
+  log_time = (BUG == MOVE_LOSES_TIME -> 1 : log_time);
+  store.timer = (BUG == TIMER_NOT_MOVED -> 0 : store.timer)
+}
+
+/* After a crash, the entries in flight still pass the fence. Another leader may have a slower clock. */
+inline replace_processor() {
+  faults = faults + !is_deposed;
+  clock = (is_deposed -> log_time : clock);
+  is_deposed = false;
+  end_run();
+  complete(at_barrier, false);
+  forget_batches();
+  copy_rows(committed, no_batch.rows);
+  copy_rows(cache, no_batch.rows);
+  committed_time = 0;
+  last_applied = 0;
+  begin_opening()
+}
+
+#define SEEMS_APPLIED (opening == 0 -> in_flight[0].is_applied || BUG == RESPONSE_BEFORE_COMMIT \
+                                     : opening == head && BUG == OPENING_COMMITS_ALL)
+
 active proctype cluster() {
-  byte x;
-  d_step { open() }
+  byte x; /* a request or an entry */
+  opening = 1;
   do
   :: atomic {
        if
        :: x = 0
        :: x = 1
+       :: x = 2
        fi;
        if
-       :: d_step { IS_IDLE -> request_arrives(1); skip }
-       :: d_step { IS_IDLE && current >= 2 -> request_arrives(2); skip }
-       :: d_step { IS_IDLE && current >= 3 && REQUESTS >= 3 -> request_arrives(3); skip }
-       :: d_step { self.phase == serving && self.running != 0 -> run_finishes() }
-       :: d_step { self.has_batch && HAS_FREE_SLOT -> propose() }
-       :: d_step { self.needs_barrier && self.fence == fence -> self.needs_barrier = false }
-       :: d_step { self.reply_to != 0 && self.reply_after == 0 && !self.needs_barrier -> respond() }
-       :: d_step { entries[x].rows.head != 0 -> apply(entries[x]) }
-       :: d_step { entries[x].rows.head != 0 -> drop(entries[x]) }
-       :: d_step { faults < FAULTS && self.phase != stopped -> faults++; open() }
-#ifdef EXPIRY
-       :: d_step { x == LEADER && self.clock < EXPIRY -> self.clock++ }
-       :: d_step { self.phase == serving && IS_EXPIRED -> expire_receipt() }
-#endif
-       :: else
-       fi;
-       x = 0
+       :: d_step { MAY_RUN && MAY_ARRIVE(x + 1) -> x++; request_arrives(x); x = 0 }
+       :: d_step { entries[x].id != 0 -> apply(entries[x]); drop(x); x = 0 }
+       /* A definite failure. The next batch stays in flight. */
+       :: d_step { MAY_FAIL && AWAITS_RESULT && entries[x].id == in_flight[0].id -> faults++; drop(x); discard_all(); x = 0 }
+       :: else -> x = 0
+       fi
      }
-  :: d_step { current < REQUESTS -> give_up() }
-  :: d_step { faults < FAULTS -> change_leader(); x = 0 }
-  :: d_step { faults < FAULTS -> split_or_merge(); x = 0 }
+  :: d_step { MAY_RUN && IS_TIMER_DUE && !(FINISHED & BIT(DUE_ROW)) -> start_run(DUE_ROW); seen_timer = TIMER_ROW }
+  :: d_step { running != 0 -> run_finishes() }
+  :: d_step { at_barrier != 0 && (!is_deposed || BUG == NO_BARRIER) -> complete(at_barrier, true) }
+  :: d_step { MAY_SEAL -> seal_batch() }
+  :: d_step { in_flight[0].id != 0 && SEEMS_APPLIED -> committed_time = in_flight[0].time; commit_oldest() }
+  :: d_step { MAY_READ_LAST_BATCH -> read_last_batch(); skip }
+  :: d_step { opening != 0 && IS_OPENED -> finish_opening() }
+  :: d_step { clock < TIME_MAX -> clock++ }
+  :: d_step { !TIMER && IS_EXPIRED -> cache.receipt = 0; cache.response = 0 }
+
+  :: d_step { current < REQUESTS -> next_request(true) }
+  :: d_step { current <= REQUESTS && (attempts == 0 || (BUG == RETRY_IS_CERTAIN && last_applied == 0)) -> report_not_applied() }
+
+  :: d_step { MAY_FAIL && AWAITS_RESULT -> faults++; begin_opening() } /* an unknown outcome, or a rejection */
+  :: d_step { AWAITS_RESULT && ((is_deposed && !in_flight[0].is_applied) || BUG == UNKNOWN_IS_FAILURE) -> discard_all(); skip }
+  :: d_step { MAY_FAIL && !is_deposed -> faults++; depose() }
+  :: d_step { OTHER_CLIENT && is_deposed -> store.state = store.state | SUCCESSOR_WRITE }
+  :: d_step { MAY_FAIL || is_deposed -> replace_processor() }
   od
 }

@@ -20,7 +20,7 @@
 #endif
 
 mtype = { NUMBERS_RESTART, AS_OF_WITHOUT_ENTRY, AS_OF_AFTER_READ, TORN_SCAN, SENDER_LOSES_TIME, RECEIVER_LOSES_TIME,
-          NO_FIRST_HORIZON, HORIZON_NOT_RAISED, NO_VERSION_CHECK, ACKNOWLEDGES_ALL, STALE_QUERY, REMOVAL_OUT_OF_ORDER,
+          NO_FIRST_HORIZON, HORIZON_NOT_RAISED, NO_OPENING_BATCH, ACKNOWLEDGES_ALL, STALE_QUERY, REMOVAL_OUT_OF_ORDER,
           QUEUED_PUSH_IGNORED, NO_DIGEST, PUSH_TIME_IGNORED, RESPONSE_TIME_IGNORED, QUERY_TIME_IGNORED, NO_EMPTY_ENTRY,
           OLD_RECEIPT_TRUSTED, OLD_RECEIPT_WITHOUT_ID, DEFERRAL_ACKNOWLEDGES }
 
@@ -60,7 +60,7 @@ bit is_foreign;                         /* 1: the unverified receipt is from bef
 byte horizon;
 byte queued;                            /* Envelopes of the push that is queued or running. */
 bit is_fresh;
-byte write_set[2];                      /* Messages that it handles. The second is from a crashed host. */
+byte in_flight[2];                      /* Messages in a commit batch. The second is from a crashed host. */
 byte checked, query_time;               /* Digest of the receipt whose envelope a query has not found. */
 byte cleanup;                           /* Digest in the receipt's removal, while that passes the fence. */
 #define digest (2 * receipt + is_unverified)
@@ -88,7 +88,7 @@ inline append(h) {
 
 /* -- the sender -- */
 
-/* Does not update `as_of`, because the write set may be from a crashed host. */
+/* Does not update `as_of`, because the commit batch may be from a crashed host. */
 inline send_message() {
   made++; clock[sender]++;
   number_of[made] = (BUG == NUMBERS_RESTART && !outbox[sender] -> 1 : clock[sender]);
@@ -121,23 +121,23 @@ inline remove_envelope() {
   raise(clock[receiver], (BUG == PUSH_TIME_IGNORED -> 0 : time))
 
 inline end_push() {
-  queued = 0; is_fresh = 0; write_set[0] = 0
+  queued = 0; is_fresh = 0; in_flight[0] = 0
 }
 
 #define is_deferred (is_unverified && (queued & at_most(receipt)) && BUG != OLD_RECEIPT_TRUSTED)
 #define deliverable (is_deferred || (!receipt && !is_fresh) -> 0 : queued & ~at_most(receipt))
-#define may_run (queued && !write_set[0] && deliverable)
+#define is_open (!in_flight[1] || BUG == NO_OPENING_BATCH)
+#define may_run (is_open && queued && !in_flight[0] && deliverable)
 
-/* A response may leave whenever no write set is in flight, so it also stands for "stale" and for a blocked receiver. */
+/* A response may leave whenever no commit batch is in flight, so it also stands for "stale" and for a blocked receiver. */
 #define acknowledged (BUG == ACKNOWLEDGES_ALL -> number_of[highest(queued)] \
                       : (is_deferred && BUG != DEFERRAL_ACKNOWLEDGES -> 0 : receipt))
 
 inline commit(w) {
-  assert(write_set[w] == (up_to(highest(write_set[w])) & ~up_to(handled)));    /* once, in order, and without a gap */
-  do :: handled < highest(write_set[w]) -> handled++; handled_at[handled] = clock[receiver] & cut :: else -> break od;
+  assert(in_flight[w] == (up_to(highest(in_flight[w])) & ~up_to(handled)));    /* once, in order, and without a gap */
+  do :: handled < highest(in_flight[w]) -> handled++; handled_at[handled] = clock[receiver] & cut :: else -> break od;
   receipt = number_of[handled]; is_unverified = 0; is_foreign = 0;
-  write_set[w] = 0;
-  write_set[1 - w] = (BUG == NO_VERSION_CHECK -> write_set[1 - w] : 0);
+  in_flight[w] = 0;
   append(receiver)
 }
 
@@ -188,7 +188,7 @@ inline replace_sender() {
 }
 
 inline replace_receiver() {
-  clock[receiver] = (BUG == RECEIVER_LOSES_TIME -> 0 : log_time[receiver]); write_set[1] = 0; cleanup = 0;
+  clock[receiver] = (BUG == RECEIVER_LOSES_TIME -> 0 : log_time[receiver]); in_flight[1] = 0; cleanup = 0;
   restart_receiver()
 }
 
@@ -196,12 +196,12 @@ inline replace_receiver() {
 
 /* From each state: everything in flight is lost, and the faults end. The deadlines alone must then finish all work. */
 inline settle() {
-  end_push(); write_set[1] = 0;
+  end_push(); in_flight[1] = 0;
   for (turns : 1 .. 3) {
     if
     :: unacknowledged ->
        push_arrives(unacknowledged, as_of[sender], clock[sender]);
-       if :: may_run -> write_set[0] = deliverable; commit(0) :: else fi;
+       if :: may_run -> in_flight[0] = deliverable; commit(0) :: else fi;
        response_arrives(acknowledged, clock[receiver]); end_push();
        if :: BUG != NO_EMPTY_ENTRY -> commit_entry() :: else fi
     :: else
@@ -216,7 +216,7 @@ inline settle() {
 /* -- all actions -- */
 
 #define may_fail (faults < FAULTS)
-#define may_respond (queued && !write_set[0])
+#define may_respond (queued && !in_flight[0])
 
 /* The earliest time that the late push can carry. */
 #define late_time (late_as_of > number_of[highest(late_envelopes)] -> late_as_of : number_of[highest(late_envelopes)])
@@ -249,11 +249,12 @@ end:
   :: d_step { BUG == TORN_SCAN -> outbox[former] = outbox[former] & ~1 }
 
   :: d_step { late_envelopes && !queued -> push_arrives(late_envelopes, late_as_of, late_time) }
-  :: d_step { may_run -> write_set[0] = deliverable }
-  :: d_step { may_run -> write_set[0] = bit_of(lowest(deliverable)) }          /* the batch is full, or the next is blocked */
-  :: d_step { write_set[0] -> commit(0) }
-  :: d_step { write_set[1] -> commit(1) }
-  :: d_step { queued -> end_push() }                                           /* the write set or the response is lost */
+  :: d_step { may_run -> in_flight[0] = deliverable }
+  :: d_step { may_run -> in_flight[0] = bit_of(lowest(deliverable)) }          /* the run is full, or the next is blocked */
+  :: d_step { in_flight[0] -> commit(0) }
+  :: d_step { in_flight[1] -> commit(1) }
+  :: d_step { in_flight[1] -> in_flight[1] = 0 }                               /* the opening batch is first */
+  :: d_step { queued -> end_push() }                                           /* the commit batch or the response is lost */
   :: d_step { receipt -> serve_query(sender) }
   :: d_step { BUG == STALE_QUERY && receipt && outbox[former] -> serve_query(former) }
   :: d_step { checked -> query_ends() }
@@ -265,7 +266,7 @@ end:
 
   /* A crashed host's entries still pass the fence. */
   :: d_step { may_fail -> restart_sender() }
-  :: d_step { may_fail -> write_set[1] = write_set[0]; restart_receiver() }
+  :: d_step { may_fail -> in_flight[1] = in_flight[0] | in_flight[1]; restart_receiver() }
   :: d_step { may_fail -> replace_sender() }
   :: d_step { may_fail -> replace_receiver() }
   :: d_step { settle() }

@@ -36,10 +36,14 @@ CAF_TEST(a split loses no acknowledged write) {
   check_model("split");
 }
 
-CAF_TEST(requests and messages and timers of durable actors take effect exactly once) {
-  check_model("durable");
+CAF_TEST(requests and timers of durable actors take effect exactly once) {
+  check_model("processor");
 }
 
-CAF_TEST(commit batches and streams handle each request and message once and in order) {
-  check_model("processor");
+CAF_TEST(channels and local delivery handle each message once and in order) {
+  check_model("messages");
+}
+
+CAF_TEST(the design of streams handles each message once and in order) {
+  check_model("streams");
 }

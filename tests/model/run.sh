@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [bootstrap | disks | split | durable | processor]. Without an argument: all.
+# Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | streams]. Default: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -66,35 +66,46 @@ if [ "${1:-split}" = split ]; then
     check_fails "split, seeded bug $bug" split -D$bug
   done
 fi
-if [ "${1:-durable}" = durable ]; then
-  compiler_options="-O1 -DNOREDUCE" # these searches take less time than the compiler
+if [ "${1:-processor}" = processor ]; then
+  compiler_options="-O0 -DNOREDUCE" # these searches take less time than the optimizer
   sizes="-m10000 -w20"
-  check "three batches, one fault" durable -DREQUESTS -DCOUNT=3 -DFAULTS=1
-  check "two batches, two faults" durable -DREQUESTS
-  check "two batches, one fault, another client" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY
-  check "two batches, one fault, no state" durable -DREQUESTS -DFAULTS=1 -DSTATELESS
-  check "three timers, two faults" durable -DTIMER -DCOUNT=3
+  check "a read between two writes, two faults" batches -DREQUESTS=3 -DREADS=4 -DFAULTS=2
+  check "another client and another actor, two faults" batches -DOTHER_CLIENT -DOTHER_BATCHES -DFAULTS=2
+  check "a receipt expires" batches -DREQUESTS=3 -DREADS=4 -DTIME_MAX=2
+  check "a timer is replaced" batches -DTIMER -DTIME_MAX=3
+  check "three requests in slots, splits and merges" receipts -DREQUESTS=3
   compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK" # the searches above have checked the indexes
-  for bug in NO_VERSION_CHECK RESPONSE_BEFORE_COMMIT RECEIPT_DROPPED_EARLY HOST_OUTLIVES_GENERATION NO_BARRIER NO_SECOND_LOOK \
-    UNKNOWN_ENDS_BY_CLOCK STEP_OUTLIVES_BATCH NO_DIGEST; do
-    check_fails "durable requests, seeded bug $bug" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY -D$bug
+  for bug in NO_PREDECESSOR IDS_ARE_COUNTED NO_FIRST_OPENING NO_FENCE UNKNOWN_IS_FAILURE READ_REPLACES_OPENING \
+    PREFIX_IS_DISCARDED OPENING_COMMITS_ALL CACHE_SURVIVES_DISCARD RUN_AHEAD_SURVIVES RESPONSE_BEFORE_COMMIT \
+    DUPLICATE_BEFORE_COMMIT RETRY_IS_CERTAIN; do
+    check_fails "batches, seeded bug $bug" batches -DBUG=$bug
   done
-  check_fails "durable records, seeded bug RECORD_GOES_EARLY" durable -DREQUESTS -DSTATELESS -DFAULTS=1 -DRECORD_GOES_EARLY
-  for bug in STEP_ERASES_RECORD REJECTION_IS_CERTAIN; do
-    check_fails "durable records, seeded bug $bug" durable -DREQUESTS -DSTATELESS -DFAULTS=0 -D$bug
+  for bug in SURVIVOR_IS_REJECTED READ_BEFORE_COMMIT NO_BARRIER; do
+    check_fails "batches, seeded bug $bug" batches -DOTHER_CLIENT -DOTHER_BATCHES -DBUG=$bug
   done
-  for bug in TIMER_NOT_MOVED ANY_DEADLINE; do
-    check_fails "durable timers, seeded bug $bug" durable -DTIMER -DFAULTS=1 -D$bug
+  for bug in READ_WITHOUT_RECEIPT UNKNOWN_ENDS_BY_CLOCK MOVE_LOSES_TIME RECEIPT_EXPIRES_EARLY DEADLINE_NOT_CHECKED; do
+    check_fails "deadlines, seeded bug $bug" batches -DREADS=4 -DTIME_MAX=2 -DBUG=$bug
   done
+  for bug in TIMER_FROM_STORE TIMER_NOT_MOVED ANY_DEADLINE; do
+    check_fails "timers, seeded bug $bug" batches -DTIMER -DTIME_MAX=3 -DBUG=$bug
+  done
+  for bug in LOWER_NUMBER_RUNS NO_INHERITANCE NO_ORDERING_RECEIPT ORDERING_ENDS_EARLY NO_MARKER ROW_ENDS_EARLY \
+    SPLIT_COPIES_NOTHING MERGE_DROPS_RECEIPTS REPLACES_ANY_NUMBER REPLACES_ANY_DEADLINE REPLACES_ANY_HASH; do
+    check_fails "receipts, seeded bug $bug" receipts -DBUG=$bug
+  done
+fi
+if [ "${1:-messages}" = messages ]; then
   compiler_options="-O1 -DNOREDUCE"
+  sizes="-m10000 -w20"
   check "two messages, two faults" channel -DFAULTS=2
   compiler_options="-O0 -DNOREDUCE"
   check "two messages, a backup" channel -DBACKUP -DFAULTS=0
   check "two messages, data of 0.9.0" channel -DOLD_DATA -DFAULTS=0
   check "a stuck receiver" bundle
+  check "three local messages" local
   compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
   for bug in NUMBERS_RESTART AS_OF_WITHOUT_ENTRY AS_OF_AFTER_READ TORN_SCAN SENDER_LOSES_TIME RECEIVER_LOSES_TIME \
-    NO_FIRST_HORIZON HORIZON_NOT_RAISED NO_VERSION_CHECK ACKNOWLEDGES_ALL STALE_QUERY REMOVAL_OUT_OF_ORDER QUEUED_PUSH_IGNORED \
+    NO_FIRST_HORIZON HORIZON_NOT_RAISED NO_OPENING_BATCH ACKNOWLEDGES_ALL STALE_QUERY REMOVAL_OUT_OF_ORDER QUEUED_PUSH_IGNORED \
     NO_DIGEST QUERY_TIME_IGNORED NO_EMPTY_ENTRY; do
     check_fails "channel, seeded bug $bug" channel -DBUG=$bug
   done
@@ -107,29 +118,20 @@ if [ "${1:-durable}" = durable ]; then
   for bug in BUNDLE_WAITS_FOR_ALL RETRY_IS_QUEUED ERROR_FAILS_BUNDLE; do
     check_fails "bundle, seeded bug $bug" bundle -DBUG=$bug
   done
+  for bug in OVERTAKES_OUTBOX OVERTAKES_UNCOMMITTED ELIDES_ACROSS_BATCHES ELIDES_UNHANDLED ELIDES_ONLY_RECEIPT \
+    ELISION_ERASES_OLD_RECEIPT INPUT_SURVIVES_DISCARD PUSH_OVERTAKES_INPUT RECEIPT_FROM_STORE; do
+    check_fails "local delivery, seeded bug $bug" local -DBUG=$bug
+  done
 fi
-if [ "${1:-processor}" = processor ]; then
+if [ "${1:-streams}" = streams ]; then
   compiler_options="-O0 -DNOREDUCE"
   sizes="-m10000 -w20"
-  check "a read between two writes" batches -DREQUESTS=3 -DREADS=4
-  check "a read of another client, two faults" batches -DOTHER_CLIENT -DFAULTS=2
-  check "a receipt expires" batches -DEXPIRY=2
   check "two senders, two faults" streams -DFAULTS=2
   check "two receivers, two faults" streams -DFAN_OUT -DFAULTS=2
   check "an inbox and a purge" streams -DPAIRS=1 -DINBOX -DPURGE
   check "backpressure" streams -DPAIRS=1 -DINBOX -DBACKPRESSURE -DMESSAGES=3
   check "a backup, two faults" streams -DPAIRS=1 -DBACKUP -DFAULTS=2
   compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
-  for bug in NO_PREDECESSOR IDS_ARE_COUNTED CACHE_SURVIVES_FAILURE RESPONSE_BEFORE_COMMIT DUPLICATE_BEFORE_COMMIT \
-    READ_WITHOUT_RECEIPT LOWER_SEQUENCE_RUNS RECEIPTS_NOT_MOVED; do
-    check_fails "batches, seeded bug $bug" batches -DREQUESTS=3 -DREADS=4 -DBUG=$bug
-  done
-  for bug in NO_OPENING_ENTRY NO_FENCE RUN_SURVIVES_FAILURE READ_BEFORE_COMMIT NO_BARRIER; do
-    check_fails "reads, seeded bug $bug" batches -DOTHER_CLIENT -DFAULTS=2 -DBUG=$bug
-  done
-  for bug in MOVE_LOSES_TIME RECEIPT_EXPIRES_EARLY DEADLINE_NOT_CHECKED; do
-    check_fails "receipts, seeded bug $bug" batches -DEXPIRY=2 -DBUG=$bug
-  done
   for bug in PUSH_BEFORE_COMMIT PUSH_SKIPS_OLDEST PUSH_DIVIDES_NUMBER DUPLICATE_ACK_BEFORE_COMMIT ACK_IGNORES_RANGE \
     MARK_IGNORES_SENDERS MARK_GOES_BACK MARKS_NOT_MOVED MERGE_TAKES_HIGHER_MARK OUTBOX_NOT_MOVED NUMBERS_RESTART \
     LOCAL_OVERTAKES_OUTBOX; do

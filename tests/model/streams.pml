@@ -1,4 +1,4 @@
-/* Message streams between partitions (actors/durable/processor.md).
+/* Message streams between partitions (actors/durable/streams.md).
  *
  * Three actors live in two partitions, and two pairs of them exchange messages. Every row exists in three views: in the
  * leader's cache, in the committed store, and in a backup. batches.pml shows that a cache is either committed or discarded.
