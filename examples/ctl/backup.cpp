@@ -426,19 +426,22 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
 
 comparison compare_replicas(session& cluster, const options& opts, partition_id id,
                             const std::vector<member_info>& hosts) {
-  constexpr int comparisons_max = 6;
-  std::uint64_t margin = 0;
+  constexpr int comparisons_max = 10;
+  comparison_target target;
+  std::optional<comparison> incomplete;
   for (auto i = 0; i < comparisons_max; ++i) {
     get_status request{{id}, cluster.read(get_leader{id}).leader.id};
     auto status = cluster.read(request);
     if (status.partitions.empty())
       break;
-    const auto& leader = status.partitions.front();
-    if (auto found = compare(id, cluster.name_of(request.node),
-                             digests_of(cluster, opts, id, hosts, leader.commit.value() + margin)))
+    auto commit = status.partitions.front().commit.value();
+    if (incomplete && commit >= target.index()) // otherwise the replicas have waited for entries that never came
+      return *incomplete;
+    target.advance(commit, std::chrono::steady_clock::now());
+    auto found = compare(id, cluster.name_of(request.node), digests_of(cluster, opts, id, hosts, target.index()));
+    if (found && (found->is_compared || target.index() == commit))
       return *found;
-    // The replicas have moved on in the meantime, so pick a later index.
-    margin = std::max(margin * 2, static_cast<std::uint64_t>(leader.load.operations_per_second) + 1);
+    incomplete = found;
   }
   return {"partition " + to_string(id) + " was not compared: it has no leader, or too many writes", false, false};
 }

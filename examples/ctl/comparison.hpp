@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -44,6 +45,33 @@ struct digest_comparison {
       commands.insert(commands.begin(), "kommanderctl partition transfer " + partition + " " + groups.front().front());
     return commands;
   }
+};
+
+/// Chooses the log index for a comparison. No replica may have passed it, but all must reach it soon.
+class comparison_target {
+public:
+  /// Call it before each attempt, with the leader's commit index.
+  void advance(std::uint64_t commit, std::chrono::steady_clock::time_point now) {
+    if (commit < index()) // the writes have stopped
+      *this = {};
+    // One miss may be due to an election. The rate of requests says nothing either, because many can share an entry.
+    if (++attempts_ > 2) {
+      auto seconds = static_cast<std::uint64_t>((now - chosen_at_) / std::chrono::seconds{1});
+      margin_ = 2 * std::max(margin_, (commit - commit_) / (seconds + 1));
+    }
+    commit_ = commit;
+    chosen_at_ = now;
+  }
+
+  [[nodiscard]] std::uint64_t index() const noexcept {
+    return commit_ + margin_;
+  }
+
+private:
+  int attempts_ = 0;
+  std::uint64_t commit_ = 0;
+  std::uint64_t margin_ = 0;
+  std::chrono::steady_clock::time_point chosen_at_;
 };
 
 /// Snapshots spread data loss between replicas, so a majority alone proves nothing, and a reseed is irreversible.

@@ -204,3 +204,15 @@ _kommanderctl; echo "${COMPREPLY[*]}")";
   CAF_CHECK_EQUAL(completed("kommanderctl partition"), "partition\n");
   CAF_CHECK_EQUAL(completed("kommanderctl actor pro"), "problems\n");
 }
+
+CAF_TEST(a comparison waits for further entries only while the log keeps growing) {
+  ::ctl::comparison_target target;
+  auto index_for = [&](std::uint64_t commit) {
+    target.advance(commit, {});
+    return target.index();
+  };
+  CAF_CHECK_EQUAL(index_for(11), 11U);
+  CAF_CHECK_EQUAL(index_for(13), 13U); // after an election in an idle partition
+  CAF_CHECK_EQUAL(index_for(18), 28U);
+  CAF_CHECK_EQUAL(index_for(20), 20U);
+}
