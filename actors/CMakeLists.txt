@@ -88,7 +88,7 @@ if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
 endif()
 kommander_module(store USES common LINK ${kommander_rocksdb}
   ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_scanner.cpp store/empty_ranges.cpp store/exports.cpp
-         store/slot.cpp
+         store/recount.cpp store/slot.cpp
          store/open_partitions.cpp store/partition_store.cpp store/row_changes.cpp store/row_eraser.cpp store/size_histogram.cpp
          store/store_actor.cpp store/store_directory.cpp store/store_files.cpp store/scrub.cpp)
 kommander_module(kv_node USES common PART_OF kv COLD

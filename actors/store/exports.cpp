@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <span>
 
+#include "actors/store/recount.hpp"
+#include "actors/store/row_changes.hpp"
+
 namespace kommander::row_storage {
 
 namespace {
@@ -137,13 +140,22 @@ private:
   time_span steady_time_;
 };
 
-void require_complete_scan(std::uint64_t scanned, std::uint64_t recorded) {
-  if (scanned != recorded)
-    throw_corruption("partition (an export has found " + std::to_string(scanned) + " bytes of rows instead of "
-                     + std::to_string(recorded) + ")");
-}
-
 } // namespace
+
+void limit_shared_rows(const slot& rows, hash_range dropped, const store_rules& rules, rocksdb::WriteBatch& batch) {
+  if (dropped.first == 0)
+    return;
+  auto limit = shared_row_limit(dropped.first - 1);
+  row_changes changes{rows};
+  for (const auto& row_key : find_shared_rows(rows, dropped.first)) {
+    auto body = changes.get(row_key);
+    if (body && body->queue == shared_rows_queue && body->deadline > limit) {
+      body->deadline = limit;
+      changes.set(row_key, std::move(body));
+    }
+  }
+  changes.add_to(batch, rules);
+}
 
 /// The cursor holds the running totals and the next row key, so a retry counts nothing twice.
 state_chunk exports::next(const export_state& request, const slot& from, const export_header& header,
@@ -173,7 +185,7 @@ state_chunk exports::next(const export_state& request, const slot& from, const e
   sent = {sent.size + rows.totals.size, sent.digest + digest};
   if (next_row_key != end)
     return {bytes{std::move(data)}, bytes{concat_key(sent.size, sent.digest, next_row_key)}, false, digest};
-  require_complete_scan(sent.size, state.size);
+  require_recorded_size(request.partition, sent.size, state.size);
   pack_totals(data, sent, state.header);
   return {bytes{std::move(data)}, {}, true, digest};
 }
@@ -224,7 +236,7 @@ void exports::advance(range_export& state, const export_range& request, const sl
   auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options(), rows_max);
   auto scanned_bytes = scanned.totals.size;
   if (next_row_key == end) {
-    require_complete_scan(state.scanned_bytes + scanned_bytes, state.size);
+    require_recorded_size(request.what.source, state.scanned_bytes + scanned_bytes, state.size);
     copies.sent += scanned.add_copies(from, std::span{copies.row_keys}.subspan(copies.sent), copies.rows, request.what);
     copies.sent_bytes += scanned.totals.size - scanned_bytes;
   }

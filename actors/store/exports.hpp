@@ -13,6 +13,9 @@ namespace kommander::row_storage {
 /// Memory limit for the keys of changed rows in one range export. The export fails above it.
 inline constexpr std::size_t backlog_bytes_max = std::size_t{32} << 20;
 
+/// Adds the writes that lower the limits of the shared rows below `dropped`. They change no size.
+void limit_shared_rows(const slot& rows, hash_range dropped, const store_rules& rules, rocksdb::WriteBatch& batch);
+
 class exports {
 public:
   /// `size` is the current size of the rows to export, from the bucket sizes. Only a session's first request uses it.

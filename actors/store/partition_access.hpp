@@ -15,6 +15,16 @@ inline constexpr std::uint8_t deadline_queues = 8;
 /// Each copy of a copy adds another 12 bytes, and a split fails if a name would exceed `row_name_bytes_max`.
 inline constexpr std::uint8_t shared_rows_queue = deadline_queues - 1;
 
+/// A shared row is never due. Its deadline holds a key hash instead, its *limit*, which the store lowers when the keys
+/// above leave the partition. So if a merge brings them back, the row's owner can tell that a copy has taken them over.
+inline time_span shared_row_limit(std::uint32_t last_hash) noexcept {
+  return time_span{last_hash};
+}
+
+inline std::uint32_t limit_of_shared_row(time_span deadline) noexcept {
+  return static_cast<std::uint32_t>(deadline.count());
+}
+
 /// The stored row that a blind write replaces. It must have no deadline.
 struct replaced_row {
   std::size_t value_bytes = 0;
@@ -33,7 +43,11 @@ public:
 
   /// Does the same without reading the row that it replaces. `before` is unset if there is none.
   /// If it is wrong, so are the sizes and indexes of the partition, and its next export fails the store.
+  /// The rows stay correct, so an operator can request a recount (README.md).
   virtual void put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) = 0;
+
+  /// Removes a shared row without reading it. A wrong statement has the same consequences.
+  virtual void erase_shared_blind(std::string_view name, replaced_row before, std::uint32_t limit) = 0;
 
 protected:
   ~partition_writer() = default;

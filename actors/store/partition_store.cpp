@@ -63,6 +63,16 @@ void subtract_range(size_changes& changes, hash_range keys, const size_histogram
   }
 }
 
+bool has_rows_in(hash_range keys, const slot& from) {
+  auto found = false;
+  auto stop = [&](std::string_view, const row_body&) {
+    found = true;
+    return false;
+  };
+  from.iterate_rows(concat_key(keys.first), concat_key(keys.last + 1), stop, bulk_read_options());
+  return found;
+}
+
 /// True if another `group_of` may have produced the stored counts.
 bool needs_recount(const size_histogram& stored, std::uint32_t groups_version, const store_rules& rules) {
   if (!rules.group_of)
@@ -71,7 +81,8 @@ bool needs_recount(const size_histogram& stored, std::uint32_t groups_version, c
 }
 
 /// Keeps the stored sizes, which verify this scan like any other.
-size_histogram recount(const size_histogram& stored, const slot& from, const store_rules& rules) {
+size_histogram recount_groups(partition_id id, const size_histogram& stored, const slot& from,
+                              const store_rules& rules) {
   size_histogram counted;
   for (const auto& [bucket, content] : stored.buckets()) {
     bucket_delta found;
@@ -82,8 +93,7 @@ size_histogram recount(const size_histogram& stored, const slot& from, const sto
     };
     auto keys = hashes_of(bucket);
     from.iterate_rows(concat_key(keys.first), concat_key(keys.last + 1), add, bulk_read_options());
-    if (found.size != content.size)
-      throw_corruption("list of sizes");
+    require_recorded_size(id, static_cast<std::uint64_t>(found.size), static_cast<std::uint64_t>(content.size));
     counted.set(counted.after({{bucket, std::move(found)}}));
   }
   return counted;
@@ -134,7 +144,7 @@ void partition_store::load() {
   auto groups = record ? db_.get(prefix_ + groups_record) : std::nullopt;
   loaded_groups_version_ = groups ? decode_or_fail<std::uint32_t>(*groups, "groups version") : implied_groups_version;
   if (needs_recount(sizes, loaded_groups_version_, shared_->rules)) {
-    sizes = recount(sizes, slot_at(head.uses_second_slot), shared_->rules);
+    sizes = recount_groups(id_, sizes, slot_at(head.uses_second_slot), shared_->rules);
     head.size_weight = outdated_sizes_weight; // not written now, because the disk may be full
   }
   result_records_.clear();
@@ -151,6 +161,25 @@ void partition_store::load() {
   sizes_ = std::move(sizes);
   is_loaded_ = true;
   publish();
+}
+
+recount_result partition_store::recount() {
+  require_invariant(!is_loaded_, "a recount precedes the first use of its partition");
+  auto record = db_.get(prefix_ + head_record);
+  auto head = record ? decode_or_fail<partition_head>(*record, "partition head") : partition_head{};
+  auto found = count_and_index_rows(db_, slot_at(head.uses_second_slot), shared_->rules);
+  log_recount(id_, head.applied, read_sizes(head.size_records), found); // first, so that no change goes unreported
+  // A sweep over all hashes deletes the stale index keys.
+  head.sweep_from = concat_key(table::deadlines);
+  head.dropped_first = 0;
+  head.dropped_last = key_hash_max;
+  head.size_weight = outdated_sizes_weight;
+  rocksdb::WriteBatch batch;
+  add_sizes(batch, head, found.sizes, {});
+  require_ok(batch.Put(prefix_ + head_record, encode(head).view()));
+  db_.write(batch);
+  db_.sync();
+  return found;
 }
 
 size_histogram partition_store::read_sizes(std::uint32_t records) const {
@@ -575,13 +604,15 @@ void partition_store::drop_rows(hash_range keys, log_index new_applied) {
   if (keys == next.times.imported_keys())
     next.times = {next.times.local};
   rocksdb::WriteBatch batch;
-  if (!summary.sizes.empty()) {
+  // A wrong size may be 0, and must not decide which rows this replica keeps.
+  if (!summary.sizes.empty() || has_rows_in(keys, rows)) {
     require_ok(batch.DeleteRange(concat_key(rows.prefix, table::rows, keys.first),
                                  concat_key(rows.prefix, table::rows, keys.last + 1)));
     next.dropped_first = needs_sweep() ? std::min(next.dropped_first, keys.first) : keys.first;
     next.dropped_last = needs_sweep() ? std::max(next.dropped_last, keys.last) : keys.last;
     next.sweep_from = concat_key(table::deadlines);
   }
+  limit_shared_rows(rows, keys, shared_->rules, batch);
   write(batch, std::move(next), summary);
   exports_.end_range_exports(keys);
 }

@@ -9,6 +9,7 @@
 #include "actors/store/deadline_scanner.hpp"
 #include "actors/store/exports.hpp"
 #include "actors/store/open_partitions.hpp"
+#include "actors/store/recount.hpp"
 #include "actors/store/row_changes.hpp"
 #include "actors/store/row_eraser.hpp"
 #include "kommander/encoding.hpp"
@@ -45,8 +46,12 @@ class partition_store {
 public:
   partition_store(std::shared_ptr<shared_store> shared, partition_id id);
 
-  /// Reads the head and the sizes on first use. Call it before any other function.
+  /// Reads the head and the sizes on first use. Call it before any function but `recount`.
   void load();
+
+  /// Durably replaces the sizes, counts and name index by what the rows imply. It must precede `load`.
+  /// This erases the evidence of lost rows, so only an operator may ask for it.
+  recount_result recount();
 
   durable_state handle(const get_durable_index& request);
   applied handle(const apply_entries& committed);

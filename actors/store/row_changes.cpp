@@ -81,12 +81,21 @@ void row_changes::set(std::string row_key, std::optional<row_body> body) {
 }
 
 void row_changes::set_blind(std::string row_key, row_body body, std::optional<replaced_row> before) {
-  row_metadata stated;
+  row_metadata stated{.is_stated = true};
   if (before) {
     stated.size = static_cast<std::int64_t>(row_size(row_key, before->value_bytes));
     stated.listed = before->listed;
   }
   replace(track(std::move(row_key), stated), std::move(body));
+}
+
+void row_changes::erase_shared_blind(std::string row_key, replaced_row before, std::uint32_t limit) {
+  row_metadata stated{.size = static_cast<std::int64_t>(row_size(row_key, before.value_bytes)),
+                      .listed = before.listed,
+                      .deadline = shared_row_limit(limit),
+                      .queue = shared_rows_queue,
+                      .is_stated = true};
+  replace(track(std::move(row_key), stated), std::nullopt);
 }
 
 void row_changes::add_new_row(const std::string& row_key, row_body body) {
@@ -116,7 +125,9 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
   for (const auto& [row_key, each] : rows_) {
     const auto& body = each.pending.body;
     const auto& before = each.stored;
-    if (!each.pending.is_set || (!body && before.size == 0))
+    // Replicas group entries into different writes, so skipping a deletion on a wrong statement would make them differ.
+    auto is_known_absent = before.size == 0 && !before.is_stated;
+    if (!each.pending.is_set || (!body && is_known_absent))
       continue;
     auto after = metadata_of(row_key, body);
     key.assign(prefix).append(concat_key(table::rows)).append(row_key);
@@ -210,6 +221,11 @@ void entry_writer::put_in_queue(row next, std::uint8_t queue) {
 void entry_writer::put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) {
   auto body = admit(next, queue);
   track_disk_error([&] { changes_.set_blind(concat_key(key_hash_, next.name), std::move(body), before); });
+}
+
+void entry_writer::erase_shared_blind(std::string_view name, replaced_row before, std::uint32_t limit) {
+  charge(name.size());
+  track_disk_error([&] { changes_.erase_shared_blind(concat_key(key_hash_, name), before, limit); });
 }
 
 void entry_writer::erase(std::string_view name) {

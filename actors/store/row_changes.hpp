@@ -31,11 +31,12 @@ public:
 
   /// Replaces a row without reading it. `before` counts only if the row has not been read or changed here.
   void set_blind(std::string row_key, row_body body, std::optional<replaced_row> before);
+  void erase_shared_blind(std::string row_key, replaced_row before, std::uint32_t limit);
 
   /// Adds a row that is known not to exist, which saves a read.
   void add_new_row(const std::string& row_key, row_body body);
 
-  /// These keep or undo every `set` and `set_blind` since either was last called.
+  /// These keep or undo every change since either was last called.
   void commit() noexcept;
   void rollback();
 
@@ -54,6 +55,7 @@ private:
     bool listed = false;
     std::optional<time_span> deadline = {};
     std::uint8_t queue = 0;
+    bool is_stated = false; ///< True if it comes from a blind write, and so may be wrong.
   };
 
   struct change {
@@ -90,6 +92,7 @@ public:
   void scan(const name_range& names, const row_visitor& visit) const override;
   void put_in_queue(row next, std::uint8_t queue) override;
   void put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) override;
+  void erase_shared_blind(std::string_view name, replaced_row before, std::uint32_t limit) override;
   void erase(std::string_view name) override;
 
   void put(row next) override {

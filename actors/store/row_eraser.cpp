@@ -54,7 +54,7 @@ erasure_readiness row_eraser::poll(const prepare_erasure& request, const slot& r
     if (rules.redact && request.pass != erasure_pass::settle)
       next_row_ = concat_key(table::rows);
     if (rules.delays_erasure)
-      next_deadline_ = concat_key(table::deadlines);
+      next_deadline_ = concat_key(deadline_table(shared_rows_queue));
   }
   find_results(request, rows, rules);
   erasure_readiness reply{.kept_results = kept_results_, .redactions = due_redactions(request.now, rows, rules)};
@@ -69,6 +69,11 @@ erasure_readiness row_eraser::poll(const prepare_erasure& request, const slot& r
   // Only now, because until a result is dropped, a retry can copy it into an expiring row.
   find_expiring(rows, rules);
   forget_expired(rows, rules);
+  // The content of a shared row may move into ordinary rows, so those are searched afterwards.
+  if (rules.delays_erasure && !next_deadline_ && expiring_.empty() && std::exchange(awaits_shared_rows_, false)) {
+    next_deadline_ = concat_key(table::deadlines);
+    find_expiring(rows, rules);
+  }
   if (next_deadline_ || !expiring_.empty())
     reply.blocker = fmt::format("up to {} rows that may hold deleted data have yet to expire", expiring_.size());
   return reply;
@@ -110,7 +115,8 @@ std::vector<propose> row_eraser::due_redactions(time_point now, const slot& rows
 void row_eraser::find_expiring(const slot& rows, const store_rules& rules) {
   if (!next_deadline_)
     return;
-  next_deadline_ = visit_some_keys(rows, *next_deadline_, concat_key(table::names), [&](std::string_view key) {
+  auto end = concat_key(awaits_shared_rows_ ? table::names : deadline_table(shared_rows_queue));
+  next_deadline_ = visit_some_keys(rows, *next_deadline_, end, [&](std::string_view key) {
     auto row_key = row_key_of(key);
     if (auto digest = erasure_digest_of(row_key, rows, rules))
       expiring_.push_back({std::move(row_key), digest});

@@ -38,6 +38,7 @@ private:
   std::set<std::string> kept_results_;       ///< Descriptions of the others.
   std::optional<std::string> next_deadline_; ///< Where the search for expiring rows continues.
   std::deque<expiring_row> expiring_;
+  bool awaits_shared_rows_ = true;
 };
 
 } // namespace kommander::row_storage

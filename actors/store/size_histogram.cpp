@@ -171,7 +171,8 @@ state_midpoint size_histogram::middle() {
   if (bytes_changed_since_search_ > total_bytes_ / 32
       || (buckets_.size() > 1 && (bytes_below_midpoint_ == 0 || bytes_below_midpoint_ == total_bytes_)))
     recompute_midpoint();
-  return {hashes_of(midpoint_bucket_).first, static_cast<std::uint64_t>(bytes_below_midpoint_)};
+  auto below = static_cast<std::uint64_t>(std::max<std::int64_t>(bytes_below_midpoint_, 0)); // see `total`
+  return {hashes_of(midpoint_bucket_).first, std::min(below, total())};
 }
 
 void size_histogram::recompute_midpoint() {

@@ -50,8 +50,9 @@ public:
     return buckets_;
   }
 
+  /// A wrong blind write can make the sum negative, which must not look like a huge partition.
   [[nodiscard]] std::uint64_t total() const noexcept {
-    return static_cast<std::uint64_t>(total_bytes_);
+    return total_bytes_ > 0 ? static_cast<std::uint64_t>(total_bytes_) : 0;
   }
 
   [[nodiscard]] const row_counts& counts() const noexcept {

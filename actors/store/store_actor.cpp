@@ -477,6 +477,8 @@ failure_or<row_store> open_store(caf::actor_system& system, const store_options&
   impl.may_use_reserve = rules.may_use_reserve;
   try {
     auto shared = std::make_shared<row_storage::shared_store>(options, std::move(rules));
+    for (auto id : row_storage::take_recount_requests(shared->db))
+      row_storage::partition_store{shared, id}.recount();
     impl.rows = shared;
     impl.partitions = shared->partitions;
     impl.health = shared->db.health;

@@ -191,6 +191,15 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
     put_in_queue(std::move(next), queue);
   }
 
+  void erase_shared_blind(std::string_view name, row_storage::replaced_row before, std::uint32_t limit) override {
+    const auto& actual = all.at(std::string{name});
+    if (before != row_storage::replaced_row{actual.value.size(), actual.listed}
+        || actual.deadline != row_storage::shared_row_limit(limit))
+      CAF_FAIL("a blind removal is wrong about its row of kind " << name.front());
+    read_by_entry.emplace(name);
+    erase(name);
+  }
+
   void put_in_queue(row next, std::uint8_t queue) override {
     next.key_hash = check_key_hash(next.name);
     count_write(next);

@@ -86,6 +86,19 @@ struct flaky_database {
 
 using hung_call = std::optional<kommander::detail::storage_calls::scope>;
 
+/// Also accepts the payload "wrong size", which claims to replace a row that does not exist.
+store_rules fallible_rules() {
+  auto rules = script_rules();
+  rules.apply = [](const entry& next, entry_rows& rows) {
+    if (next.payload.view() != "wrong size")
+      return run_script(next, rows);
+    dynamic_cast<row_storage::partition_writer&>(rows).put_blind({"blind", bytes{"1"}, true}, 0,
+                                                                 row_storage::replaced_row{9, true});
+    return bytes{};
+  };
+  return rules;
+}
+
 /// Each store has `large_value` in partition 1, and the logs no longer do.
 class damaged_cluster : public cluster_test::test_cluster {
 public:
@@ -93,7 +106,7 @@ public:
     : test_cluster{
       [this](caf::actor_system& in, std::size_t number) {
         scheduler.settle();
-        machine_handle made = open_store(in, {directory(number), least_memory, false, &env}, script_rules()).value();
+        machine_handle made = open_store(in, {directory(number), least_memory, false, &env}, fallible_rules()).value();
         health[number] = made.store;
         return made;
       },
@@ -273,6 +286,33 @@ CAF_TEST(the last copies stay and serve again after their repair) {
     for (auto each : x.up())
       x.wait_until([&] { return x.health[each]->serves(one) && x.serves(each); }, "each node has the value");
   }
+}
+
+CAF_TEST(wrong sizes on all replicas delete no copy and end with a requested recount) {
+  damaged_cluster x;
+  x.propose_with_retry(request_key::of_hash(1), "script", "wrong size");
+  x.scheduler.run_for(10s);
+  x.health[3]->stop("the first export has failed"); // its rebuild makes the others export
+  const std::vector<std::size_t> complete{1, 2};
+  for (auto each : complete)
+    x.wait_until([&] { return x.health[each]->is_stopped(); }, "the export fails");
+  for (auto each : complete)
+    x.await_blocker(each, "Recounting a partition");
+  CAF_CHECK(fs::exists(x.directory(3) + "/failed-1/CURRENT"));
+  for (auto each : x.up())
+    x.crash(each);
+  for (auto each : complete) {
+    auto request = x.directory(each) + "/recount-1";
+    auto mistyped = x.directory(each) + "/recount-99";
+    CAF_REQUIRE(std::ofstream{request}.good() && std::ofstream{mistyped}.good());
+    CAF_REQUIRE(x.start(each).ok());
+    CAF_CHECK(!fs::exists(request) && !fs::exists(mistyped));
+  }
+  x.start_all();
+  x.await_rebuild(3);
+  x.write("small", "repaired");
+  x.check_replicas();
+  CAF_CHECK(x.serves(1) && x.serves(2) && x.serves(3));
 }
 
 CAF_TEST(a finding of the scrub stops a store only if other replicas can take over) {
