@@ -102,6 +102,7 @@ kommander_module(durable USES common
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
          durable/processor/processor.cpp durable/processor/activation.cpp durable/processor/commit_pipeline.cpp durable/processor/commits.cpp
          durable/processor/inputs.cpp durable/processor/local_delivery.cpp durable/storage/receipts.cpp durable/processor/running_effects.cpp durable/processor/runs.cpp
+         durable/messaging/staging_area.cpp durable/storage/staging_rows.cpp
          durable/processor/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
          durable/release/release_gate.cpp durable/tracer.cpp durable/processor/subscriptions.cpp)
 kommander_module(durable_http USES common COLD

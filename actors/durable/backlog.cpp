@@ -41,8 +41,10 @@ std::optional<std::string> backlog::congestion(due_queue queue, const durable_id
                 ? "effects of the type " + target.type
                 : (queue == due_queue::timers ? "due timers of " : "messages to ")
                     + (is_general ? "many actors of the type " + target.type : describe_actor(target));
+  const auto* hint = queue == due_queue::messages ? ", and check whether the receiver is suspended" : "";
   return "the request would add to a backlog: " + (is_general ? "" : std::to_string(count) + " ") + work
-         + " have waited for more than " + std::to_string(overdue_age.count()) + " ms; retry once they are handled";
+         + " have waited for more than " + std::to_string(overdue_age.count()) + " ms; retry once they are handled"
+         + hint;
 }
 
 } // namespace kommander::durable

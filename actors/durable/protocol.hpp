@@ -181,10 +181,10 @@ KOMMANDER_FIELDS(cleanup_change, change, expected)
 /// Replaces the record of an actor that has a state, without a read on the replicas.
 struct record_write {
   std::string name;
-  bytes value;
+  std::uint64_t value_bytes = 0;    ///< Its part of `commit_batch::record_values`.
   std::uint64_t replaced_bytes = 0; ///< Size of the stored value, which also has a state. 0 if there is none.
 };
-KOMMANDER_FIELDS(record_write, name, value, replaced_bytes)
+KOMMANDER_FIELDS(record_write, name, value_bytes, replaced_bytes)
 
 /// A row that belongs to no actor; see `row_storage::shared_rows_queue`.
 struct shared_row_id {
@@ -201,6 +201,22 @@ struct shared_change {
 };
 KOMMANDER_FIELDS(shared_change, row, value)
 
+/// Removes a staging row, and gives those of its rows that are still needed a row of their own.
+struct spill {
+  shared_row_id row;
+  /// Positions in the staging row. If unset, all rows are needed, and those behind the fence of a split stay staged.
+  std::optional<std::vector<std::uint32_t>> kept = {};
+  std::uint64_t value_bytes = 0; ///< Of the staging row. If no row is kept, replicas need not read it.
+};
+KOMMANDER_FIELDS(spill, row, kept, value_bytes)
+
+/// Adds a staging row where there is none, so replicas need no read.
+struct staging_write {
+  shared_row_id row;
+  bytes value;
+};
+KOMMANDER_FIELDS(staging_write, row, value)
+
 /// Entry types of commit batches, which replicas apply alike. Only the second may use the disk reserve. The host derives
 /// the type from the stored rows, and only hosts and administrators can propose.
 inline constexpr const char *batch_type = "batch", *removal_batch_type = "removal batch";
@@ -212,12 +228,15 @@ struct commit_batch {
   std::uint64_t previous =
     0; ///< The batch is rejected unless this is the id in `last_batch_row`, or 0 without that row.
   std::vector<record_write> records = {};
+  std::string record_values = {};       ///< Concatenated, which saves each replica two allocations per record.
   std::vector<row_change> inserts = {}; ///< Rows that do not exist yet, so they need no read either.
   std::vector<row_change> changes = {};
+  std::vector<spill> spills = {};
   std::vector<cleanup_change> cleanup = {};
   std::vector<shared_change> shared = {};
+  std::vector<staging_write> staged = {};
 };
-KOMMANDER_FIELDS(commit_batch, id, previous, records, inserts, changes, cleanup, shared)
+KOMMANDER_FIELDS(commit_batch, id, previous, records, record_values, inserts, changes, spills, cleanup, shared, staged)
 
 // -- entries of rules versions 1 and 2, which logs and backups may still contain --------------------------------------
 

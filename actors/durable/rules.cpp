@@ -4,7 +4,7 @@
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/leftovers.hpp"
 #include "actors/durable/runtime.hpp"
-#include "actors/durable/storage/actor_rows.hpp"
+#include "actors/durable/storage/staging_rows.hpp"
 #include "actors/store/partition_access.hpp"
 
 namespace kommander::durable {
@@ -45,14 +45,72 @@ void apply_cleanup(std::vector<cleanup_change>& changes, row_storage::partition_
 
 // -- commit batches ---------------------------------------------------------------------------------------------------
 
-void apply_shared(shared_change change, row_storage::partition_writer& rows) {
-  if (change.row.key_hash > key_hash_max)
+void select_shared(const shared_row_id& id, row_storage::partition_writer& rows) {
+  if (id.key_hash > key_hash_max)
     throw rejection{"a shared row has an invalid key hash"};
-  rows.select(change.row.key_hash);
+  rows.select(id.key_hash);
+}
+
+void apply_shared(shared_change change, row_storage::partition_writer& rows) {
+  select_shared(change.row, rows);
   if (!change.value)
     return rows.erase(change.row.name);
   rows.put_in_queue({.name = std::move(change.row.name), .value = *std::move(change.value), .deadline = time_span{}},
                     row_storage::shared_rows_queue);
+}
+
+std::vector<row_change> staged_rows_of(const staging_row& content) {
+  return decode_or_reject<std::vector<row_change>>(content.rows, "the staging row");
+}
+
+/// A split may still be rolled back, so the rows above `last_hash` stay in the staging row until the store limits it.
+void spill_inherited(row stored, std::uint32_t last_hash, row_storage::partition_writer& rows) {
+  auto content = decode_or_reject<staging_row>(stored.value, "the staging row");
+  std::vector<row_change> fenced;
+  for (auto& change : staged_rows_of(content)) {
+    auto hash = hash_of_row(change.name);
+    if (!keys_of_staging_row(stored).contains(hash))
+      continue;
+    rows.select(hash);
+    if (hash <= last_hash)
+      apply_change(change, rows);
+    else
+      fenced.push_back(std::move(change));
+  }
+  if (fenced.empty())
+    return;
+  content.rows = encode(fenced);
+  stored.value = encode(content);
+  rows.select(stored.key_hash);
+  rows.put_in_queue(std::move(stored), row_storage::shared_rows_queue);
+}
+
+void erase_obsolete(const spill& next, std::uint32_t last_hash, row_storage::partition_writer& rows) {
+  if (!is_staging_row(next.row.name))
+    throw rejection{"the commit batch spills a row that is no staging row"};
+  row_storage::replaced_row before{.value_bytes = std::min<std::size_t>(next.value_bytes, row_value_bytes_max),
+                                   .listed = kind_of(next.row.name) == row_kind::staged_messages};
+  rows.erase_shared_blind(next.row.name, before, last_hash);
+}
+
+void apply_spill(const spill& next, std::uint32_t last_hash, row_storage::partition_writer& rows) {
+  select_shared(next.row, rows);
+  if (next.kept && next.kept->empty())
+    return erase_obsolete(next, last_hash, rows);
+  auto stored = rows.get(next.row.name);
+  if (!stored || !is_staging_row(stored->name))
+    throw rejection{"the commit batch spills a staging row that does not exist"};
+  rows.erase(stored->name);
+  if (!next.kept)
+    return spill_inherited(*std::move(stored), last_hash, rows);
+  auto staged = staged_rows_of(decode_or_reject<staging_row>(stored->value, "the staging row"));
+  for (auto position : *next.kept) {
+    if (position >= staged.size())
+      throw rejection{"the commit batch spills a row that is not staged"};
+    auto change = staged[position];
+    rows.select(hash_of_row(change.name));
+    apply_change(change, rows);
+  }
 }
 
 /// Reads one record of the batch. Returns an error if the leader's cache is wrong about it.
@@ -68,6 +126,26 @@ std::optional<std::string> check_sample(const commit_batch& batch, row_storage::
                      sample.replaced_bytes, size);
 }
 
+/// After a mismatch, none of the stated sizes is trusted.
+void apply_records(commit_batch& batch, bool has_mismatch, row_storage::partition_writer& rows) {
+  bytes values{std::move(batch.record_values)};
+  std::size_t offset = 0;
+  for (auto& [name, value_bytes, replaced_bytes] : batch.records) {
+    if (value_bytes > values.size() - offset)
+      throw rejection{"the commit batch lacks the value of a record"};
+    std::optional<row_storage::replaced_row> before;
+    if (replaced_bytes != 0)
+      before = {.value_bytes = std::min<std::size_t>(replaced_bytes, row_value_bytes_max), .listed = true};
+    rows.select(hash_of_row(name));
+    row record{.name = std::move(name), .value = values.slice(offset, value_bytes), .listed = true};
+    offset += value_bytes;
+    if (has_mismatch)
+      rows.put(std::move(record));
+    else
+      rows.put_blind(std::move(record), 0, before);
+  }
+}
+
 bytes apply_batch(const entry& next, row_storage::partition_writer& rows) {
   auto batch = decode_or_reject<commit_batch>(next.payload, "the entry");
   auto last_batch = last_batch_row(next.key_hash);
@@ -77,17 +155,7 @@ bytes apply_batch(const entry& next, row_storage::partition_writer& rows) {
   apply_shared({last_batch, encode(batch.id)}, rows);
   // Not a rejection: if only this replica were wrong, it would reject all later batches too.
   auto mismatch = check_sample(batch, rows);
-  for (auto& [name, value, replaced_bytes] : batch.records) {
-    std::optional<row_storage::replaced_row> before;
-    if (replaced_bytes != 0)
-      before = {.value_bytes = std::min<std::size_t>(replaced_bytes, row_value_bytes_max), .listed = true};
-    rows.select(hash_of_row(name));
-    row record{.name = std::move(name), .value = std::move(value), .listed = true};
-    if (mismatch)
-      rows.put(std::move(record));
-    else
-      rows.put_blind(std::move(record), 0, before);
-  }
+  apply_records(batch, mismatch.has_value(), rows);
   for (auto& change : batch.inserts) {
     auto queue = static_cast<std::uint8_t>(queue_of(change.name));
     rows.select(hash_of_row(change.name));
@@ -97,9 +165,18 @@ bytes apply_batch(const entry& next, row_storage::partition_writer& rows) {
     rows.select(hash_of_row(change.name));
     apply_change(change, rows);
   }
+  for (const auto& each : batch.spills)
+    apply_spill(each, next.key_hash, rows);
   apply_cleanup(batch.cleanup, rows);
   for (auto& change : batch.shared)
     apply_shared(std::move(change), rows);
+  for (auto& [id, value] : batch.staged) {
+    select_shared(id, rows);
+    auto limit = row_storage::shared_row_limit(next.key_hash);
+    auto is_listed = kind_of(id.name) == row_kind::staged_messages;
+    rows.put_blind({.name = std::move(id.name), .value = std::move(value), .listed = is_listed, .deadline = limit},
+                   row_storage::shared_rows_queue, std::nullopt);
+  }
   return bytes{std::move(mismatch).value_or("")};
 }
 
@@ -156,11 +233,18 @@ bytes apply_entry(const entry& next, entry_rows& own_rows) {
 
 bundle_result check_receipts(const bundle& checks, hash_range keys, const partition_rows& rows) {
   bundle_result result{keys.first, keys.last};
+  std::vector<receipt_check> decoded;
+  std::uint64_t newest = 0;
   for (const auto& item : checks.items) {
-    auto [sender, receiver, handled] = decode_or_reject<receipt_check>(item, "the query");
-    if (auto key = request_key::of_hash(hash_of(sender)); keys.contains(key.hash()))
-      result.responses.push_back(
-        {status::success, encode(actor_rows{rows.of(key), sender}.has_envelope(receiver, handled))});
+    decoded.push_back(decode_or_reject<receipt_check>(item, "the query"));
+    newest = std::max(newest, decoded.back().handled.number);
+  }
+  outbox_view outbox{rows, keys, newest};
+  auto needed = encode(true);
+  auto gone = encode(false);
+  for (const auto& check : decoded) {
+    if (keys.contains(hash_of(check.sender)))
+      result.responses.push_back({status::success, outbox.contains(check) ? needed : gone});
     else
       result.responses.push_back({status::partition_moved});
   }

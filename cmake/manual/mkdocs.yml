@@ -163,7 +163,7 @@ nav:
           - actors/durable/messages.md
           - actors/durable/waits.md
           - actors/durable/processor.md
-          - actors/durable/streams.md
+          - actors/durable/staging.md
           - actors/durable/client/README.md
       - Write-ahead log:
           - wal/README.md

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/storage/staging_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -34,6 +35,7 @@ constexpr row_kind problem_row_kinds[] = {row_kind::dead_letter, row_kind::effec
 constexpr std::tuple<row_kind, bool, std::uint64_t type_counts::*> counted_rows[] = {
   {row_kind::record, true, &type_counts::actors},
   {row_kind::outbox, false, &type_counts::outbox},
+  {row_kind::staged_messages, false, &type_counts::outbox}, // at least one message
   {row_kind::channel, true, &type_counts::waiting_messages},
   {row_kind::suspension, false, &type_counts::suspended},
   {row_kind::dead_letter, false, &type_counts::dead_letters},
@@ -54,7 +56,8 @@ struct inspection_reader {
   failure_or<bytes> operator()(const count_query&) const {
     if (!context.keys)
       return wrong_partition_error();
-    return encode(count_response{context.keys->first, context.keys->last, rows.counts(), type_names(app)});
+    outbox_view outbox{rows, *context.keys};
+    return encode(count_response{context.keys->first, context.keys->last, outbox.counts(), type_names(app)});
   }
 
   failure_or<bytes> operator()(const types_query&) const {
@@ -78,7 +81,9 @@ struct inspection_reader {
       return *error;
     if (auto blocker = app.release->blocker())
       return failure{status::no_worker, "the leader shows no state, because " + blocker->message};
-    auto found = read_actor_view(app, rows.of(request_key::of_hash(hash_of(actor))), request);
+    outbox_view outbox{rows, *context.keys};
+    rows_with_staged own_rows{rows.of(request_key::of_hash(hash_of(actor))), outbox.staged()};
+    auto found = read_actor_view(app, own_rows, request);
     return found ? failure_or<bytes>{encode(*found)} : found.error();
   }
 

@@ -51,8 +51,8 @@ public:
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override {
     std::optional<row> found;
-    auto changed = job_.uncommitted.find(name);
-    if (changed == job_.uncommitted.end())
+    auto changed = job_.overlay.find(name);
+    if (changed == job_.overlay.end())
       read([&](const key_rows& rows) { found = rows.get(name); });
     else if (const auto& change = changed->second; change.value)
       found = row{change.name, *change.value, change.listed, change.deadline};
@@ -62,10 +62,9 @@ public:
   /// Yields only names and values, which is all that `actor_rows` uses.
   void scan(const name_range& names, const row_visitor& visit) const override {
     read([&](const key_rows& rows) {
-      scan_changed_rows(rows, job_.uncommitted, names.first, names.end,
-                        [&](const std::string& name, const bytes& value) {
-                          return visit({name, value});
-                        });
+      scan_changed_rows(rows, job_.overlay, names.first, names.end, [&](const std::string& name, const bytes& value) {
+        return visit({name, value});
+      });
     });
   }
 

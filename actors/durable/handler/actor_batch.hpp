@@ -47,8 +47,11 @@ struct batch_job {
   durable_id actor;
   std::vector<job_input> inputs;
   std::optional<cached_record> cached; ///< Unset if the run must read the record.
-  change_map uncommitted;              ///< Changes of the actor's earlier runs, which the store may not have yet.
+  /// Overrides the store: the uncommitted changes of the actor's earlier runs, and what is known of the pushes' receipts.
+  change_map overlay;
   std::vector<receipt> uncommitted_receipts;
+  outbox_usage staged;        ///< The actor's staged messages, which a scan of its outbox may miss.
+  std::uint64_t spills = 0;   ///< How many messages the processor has spilled.
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
   millis host_started_at = {};
@@ -70,6 +73,8 @@ struct batch_outcome {
   bool needs_read_barrier = false; ///< Results must wait for the commit or, without changes, for a read barrier.
   earliest_deadlines deadlines = {};
   post_commit_actions post_commit = {};
+  /// `batch_job::spills`, if the run sends messages and the actor had no stored one.
+  std::optional<std::uint64_t> none_stored_at = {};
   bool is_removal = false;                         ///< True if the changes may use the disk reserve.
   std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
   bool is_suspended = false;                       ///< Of the actor, after this batch.

@@ -9,9 +9,10 @@ input_result actor_batch::handle(const inbox_input& input) {
   const auto& [sender, receiver, as_of, time, envelopes] = input.content;
   auto name = rows_.name(row_kind::inbox, encode_id(sender));
   auto stored = rows_.get(name);
-  if (!stored && !input.is_fresh)
-    return push_result{.is_stale = true};
   auto receipt = stored ? decode_row<inbox_receipt>(name, *stored->value).handled : message_position{};
+  // A stored receipt does not vouch for later messages: their staged receipt may have come and gone.
+  if (!input.is_fresh && envelopes.back().position.number > receipt.number)
+    return push_result{.is_stale = true};
   if (receipt.id != 0 && envelopes.front().position.number <= receipt.number)
     return push_result{}; // until the receipt has been checked
   return deliver_all(sender, envelopes, receipt.number, stored ? stored->deadline : std::nullopt);
@@ -43,18 +44,24 @@ push_result actor_batch::deliver_all(const durable_id& sender, const std::vector
 
 /// Selects the messages that may bypass their channel, because it had no others.
 void actor_batch::collect_local_messages(const actor_record& before) {
-  auto is_local = [&](const durable_id& receiver) { return context_.keys.contains(hash_of(receiver)); };
   const auto& receivers = outcome_.post_commit.receivers;
-  if (record_.has_purged || std::ranges::none_of(receivers, is_local))
+  if (record_.has_purged || receivers.empty())
     return;
-  auto was_empty = before.outbox_messages == 0 || !rows_.had_row(rows_.name(row_kind::outbox));
-  if (was_empty && !is_outbox_counted_) { // saves the next run that scan
+  // Only messages to other partitions are staged.
+  auto had_none_stored = before.outbox_messages == job_.staged.messages && !before.is_outbox_at_limit();
+  if (!had_none_stored && job_.staged.messages == 0)
+    had_none_stored = !rows_.had_row(rows_.name(row_kind::outbox));
+  if (had_none_stored)
+    outcome_.none_stored_at = job_.spills;
+  if (had_none_stored && job_.staged.messages == 0 && !is_outbox_counted_) { // saves the next run that scan
     record_.outbox_messages -= before.outbox_messages;
     record_.outbox_bytes -= before.outbox_bytes;
   }
   for (const auto& receiver : receivers) {
+    if (!context_.keys.contains(hash_of(receiver)))
+      continue;
     auto prefix = rows_.name(row_kind::outbox, encode_id(receiver));
-    if (!is_local(receiver) || (!was_empty && rows_.had_row(prefix)))
+    if (!had_none_stored && rows_.had_row(prefix))
       continue;
     local_messages found{job_.actor};
     auto next = outcome_.changes.lower_bound(prefix);

@@ -153,7 +153,8 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
 
 bool actor_batch::is_outbox_full() {
   if (record_.is_outbox_at_limit() && !std::exchange(is_outbox_counted_, true)) {
-    record_.outbox_messages = record_.outbox_bytes = 0;
+    record_.outbox_messages = job_.staged.messages;
+    record_.outbox_bytes = job_.staged.size;
     rows_.scan(row_kind::outbox, [&](const std::string&, const bytes& value) {
       ++record_.outbox_messages;
       record_.outbox_bytes += value.size();

@@ -9,11 +9,44 @@ namespace {
 /// A channel keeps its own horizon at least this long, which outlasts the pushes of other channels in flight.
 constexpr millis horizon_retention{2000};
 
+/// A staged receipt is checked at this interval, in rounds that fill their bundles.
+constexpr millis staged_check_interval{300}, staged_check_round{100};
+
+inbox_receipt receipt_in(const staging_area::staged_row& staged) {
+  return decode_row<inbox_receipt>(staged.change.name, *staged.change.value);
+}
+
 std::uint64_t channel_hash(const durable_id& sender, const durable_id& receiver) {
-  return hash64(encode_id(sender) + encode_id(receiver));
+  return hash64(encode_id(sender)) + 31 * hash64(encode_id(receiver));
 }
 
 } // namespace
+
+inbox::inbox(host_io& io, cleanup_queue& cleanup, std::function<bool(const channel_id&)> has_push)
+  : io_{io},
+    cleanup_{cleanup},
+    has_push_{std::move(has_push)},
+    staged_{io, cleanup, receipt_check_delay,
+            [this](const staging_area::staged_row& removed) {
+              if (removed.is_spilled)
+                newest_stored_ = std::max(newest_stored_, receipt_in(removed).handled.number);
+            }},
+    horizon_{io.context->now()} {}
+
+/// A message's number is earlier than the entry that has stored its receipt.
+void inbox::start() {
+  newest_stored_ = io_.context->now().time;
+}
+
+void inbox::look_up(const push& incoming, std::uint64_t oldest, change_map& overlay) const {
+  if (io_.context->keys.contains(hash_of(incoming.sender)))
+    return;
+  auto name = name_of(row_kind::inbox, incoming.receiver, encode_id(incoming.sender));
+  if (const auto* found = staged_.find(name))
+    overlay.try_emplace(std::move(name), found->change);
+  else if (oldest > newest_stored_)
+    overlay.try_emplace(std::move(name));
+}
 
 bool inbox::is_fresh(const push& incoming) const {
   auto hash = channel_hash(incoming.sender, incoming.receiver);
@@ -25,6 +58,25 @@ void inbox::check(const row& stored) {
   auto parts = *parse_name(stored.name);
   if (auto receipt = decode<inbox_receipt>(stored.value))
     send({{parts.peer(), parts.actor}, *receipt});
+}
+
+void inbox::check_staged() {
+  if (staged_.open_groups().empty() || !io_.is_due(check_staged_at_))
+    return;
+  auto now = io_.now();
+  check_staged_at_ = now + staged_check_round;
+  io_.wake_at(check_staged_at_);
+  for (auto& group : staged_.open_groups()) {
+    if (now < group.checked_at + staged_check_interval || pending_checks_ >= receipt_checks_max)
+      continue;
+    group.checked_at = now;
+    for (const auto& each : group.rows) {
+      if (each.is_obsolete)
+        continue;
+      auto parts = parse_name(each.change.name).value();
+      send({.channel = {parts.peer(), parts.actor}, .receipt = receipt_in(each), .is_staged = true});
+    }
+  }
 }
 
 void inbox::send(pending_check next) {
@@ -39,6 +91,7 @@ void inbox::flush() {
     for (const auto& [hash, time] : std::exchange(older_, std::exchange(recent_, {})))
       horizon_ = std::max(horizon_, time);
   }
+  check_staged();
   for (auto& sent : bundler_.take()) {
     auto payload = encode(store_query{std::exchange(sent.content, {})});
     auto on_done = [this, sent](const failure_or<bytes>& response, const hlc_timestamp& time) {
@@ -54,13 +107,22 @@ void inbox::flush() {
 
 void inbox::on_checked(const pending_check& sent, const failure_or<bytes>& response, const hlc_timestamp& time) {
   const auto& [sender, receiver] = sent.channel;
-  cleanup_change next{{name_of(row_kind::inbox, receiver, encode_id(sender))}, hash64(encode(sent.receipt).view())};
+  auto name = name_of(row_kind::inbox, receiver, encode_id(sender));
   auto is_needed = response ? decode<bool>(*response) : response.error();
   // A queued push has already passed the old horizon. Advancing the clock hands the new one to all later hosts.
-  if (is_needed && !*is_needed && !has_push_(sent.channel) && io_.context->advance(time)) {
+  auto is_obsolete = is_needed && !*is_needed && !has_push_(sent.channel) && io_.context->advance(time);
+  if (is_obsolete) {
     auto& horizon = recent_[channel_hash(sender, receiver)];
     horizon = std::max(horizon, time);
-  } else {
+  }
+  if (sent.is_staged) {
+    auto* staged = staged_.find(name);
+    if (is_obsolete && staged != nullptr && receipt_in(*staged).handled == sent.receipt.handled)
+      staged_.mark_obsolete(*staged);
+    return;
+  }
+  cleanup_change next{{std::move(name)}, hash64(encode(sent.receipt).view())};
+  if (!is_obsolete) {
     auto receipt = sent.receipt;
     if (is_needed && *is_needed)
       receipt.handled.id = 0;

@@ -7,18 +7,28 @@
 #include <unordered_map>
 
 #include "actors/durable/bundler.hpp"
-#include "actors/durable/storage/cleanup.hpp"
+#include "actors/durable/messaging/staging_area.hpp"
 
 namespace kommander::durable {
+
+/// No further receipts are checked while this many checks are in flight.
+inline constexpr std::size_t receipt_checks_max = 4096;
 
 class inbox {
 public:
   /// `has_push` tells whether a push of the channel is queued or running.
-  inbox(host_io& io, cleanup_queue& cleanup, std::function<bool(const channel_id&)> has_push)
-    : io_{io},
-      cleanup_{cleanup},
-      has_push_{std::move(has_push)},
-      horizon_{io.context->now()} {}
+  inbox(host_io& io, cleanup_queue& cleanup, std::function<bool(const channel_id&)> has_push);
+
+  /// Call it once the inherited receipts are spilled.
+  void start();
+
+  staging_area& staged() noexcept {
+    return staged_;
+  }
+
+  /// Adds the push's receipt to a run's overlay if it is staged, and its absence if the store cannot have one that matters.
+  /// `oldest` is the lowest number in all pushes of the run.
+  void look_up(const push& incoming, std::uint64_t oldest, change_map& overlay) const;
 
   /// True if the push cannot contain a message whose receipt has been removed.
   [[nodiscard]] bool is_fresh(const push& incoming) const;
@@ -36,14 +46,19 @@ private:
   struct pending_check {
     channel_id channel;
     inbox_receipt receipt;
+    bool is_staged = false;
   };
 
+  void check_staged();
   void send(pending_check next);
   void on_checked(const pending_check& sent, const failure_or<bytes>& response, const hlc_timestamp& time);
 
   host_io& io_;
   cleanup_queue& cleanup_;
   std::function<bool(const channel_id&)> has_push_;
+  staging_area staged_;
+  std::uint64_t newest_stored_ = UINT64_MAX; ///< No stored receipt for another partition's sender has a higher number.
+  millis check_staged_at_ = {};
   bundler<pending_check> bundler_;
   std::size_t pending_checks_ = 0;
   hlc_timestamp horizon_;                                           ///< For all channels.

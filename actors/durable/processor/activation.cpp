@@ -42,9 +42,14 @@ type_queues& activation_cache::queues_of(std::string_view type) {
   return *std::ranges::find(types_.begin(), types_.end() - 1, type, &type_queues::name);
 }
 
-activation* activation_cache::find_active(const durable_id& id) {
+activation* activation_cache::find(const durable_id& id) {
   auto found = actors_.find(id);
-  return found == actors_.end() || found->second.is<phase::idle>() ? nullptr : &found->second;
+  return found == actors_.end() ? nullptr : &found->second;
+}
+
+activation* activation_cache::find_active(const durable_id& id) {
+  auto* found = find(id);
+  return found == nullptr || found->is<phase::idle>() ? nullptr : found;
 }
 
 std::vector<activation*> activation_cache::all_active() {

@@ -125,6 +125,9 @@ public:
   explicit activation_cache(const host_context& context);
   ~activation_cache();
 
+  /// Null if the actor is not in memory.
+  activation* find(const durable_id& id);
+
   /// Null if the actor has no work.
   activation* find_active(const durable_id& id);
 

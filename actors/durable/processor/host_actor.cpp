@@ -221,7 +221,7 @@ private:
     for (auto& [task, response] : output.responses) {
       auto pending = tasks_.extract(task);
       if (response)
-        pending.mapped().deliver(worker_response{*std::move(response)});
+        pending.mapped().deliver(worker_response{std::move(response).value()});
       else
         pending.mapped().deliver(error_of(response.error()));
     }

@@ -96,10 +96,7 @@ void processor::elide_channel_rows(const queued_input& input, finished_run& rece
   auto prefix = name_of(row_kind::outbox, *sender.actor.id, encode_id(*receiver.actor.id));
   auto next = changes.lower_bound(prefix);
   while (next != changes.end() && next->first.starts_with(prefix)) {
-    if (!record.is_outbox_at_limit()) { // a recount stops at the limit, so it may have missed this message
-      record.outbox_messages -= 1;
-      record.outbox_bytes -= next->second.value.value().size();
-    }
+    record.uncount_message(next->second.value.value().size());
     next = changes.erase(next);
   }
   sender.outcome.post_commit.receivers.erase(*receiver.actor.id);

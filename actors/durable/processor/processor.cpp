@@ -5,7 +5,7 @@ namespace kommander::durable {
 namespace {
 
 /// Limits on due rows in memory. The others wait in the store.
-constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 32'768, receipt_checks_max = 4096;
+constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 32'768;
 constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 
 } // namespace
@@ -36,9 +36,10 @@ host_output processor::take_output() {
   if (startup_ != startup::disabled)
     pipeline_.poll();
   if (startup_ == startup::opening && pipeline_.is_open())
-    load_receipts({});
-  if (startup_ == startup::complete) {
+    load_shared_rows({}, {});
+  if (startup_ >= startup::spilling)
     poll_batch();
+  if (startup_ == startup::complete) {
     start_runs();
     poll_due_rows();
   }
@@ -51,21 +52,39 @@ host_output processor::take_output() {
 }
 
 /// Only after the opening, because until then a crashed processor's batches may still add some.
-void processor::load_receipts(const row_storage::deadline_cursor& first) {
-  startup_ = startup::loading_receipts;
+void processor::load_shared_rows(const row_storage::deadline_cursor& first, inherited_rows found) {
+  startup_ = startup::loading_shared_rows;
   auto read = [first](const host_context& context) { return receipt_table::load(context, first); };
-  io_.submit(job_kind::internal, read, [this](const failure_or<receipt_table::page>& page) {
+  io_.submit(job_kind::internal, read, [this, found](const failure_or<receipt_table::page>& page) {
     if (!page) {
       on_unavailable(page.error());
       io_.output.fatal_error = page.error();
       return;
     }
     receipts_.inherit(page->rows);
+    auto all = found;
+    std::ranges::copy(page->staging_rows, std::back_inserter(all));
     if (page->next)
-      load_receipts(*page->next);
+      load_shared_rows(*page->next, std::move(all));
     else
-      startup_ = startup::complete;
+      spill_inherited(std::move(all));
   });
+}
+
+/// Afterwards, memory has every staged row. Oldest first, so that the latest receipt of a channel remains.
+void processor::spill_inherited(inherited_rows rows) {
+  if (rows.empty())
+    return finish_startup();
+  startup_ = startup::spilling;
+  std::ranges::stable_sort(rows, {}, &receipt_table::inherited_staging_row::sequence);
+  for (auto& each : rows)
+    cleanup_.add(spill{std::move(each.id)}, each.size, nullptr);
+  cleanup_.after_commit({}, [this] { finish_startup(); });
+}
+
+void processor::finish_startup() {
+  inbox_.start();
+  startup_ = startup::complete;
 }
 
 // -- due rows ---------------------------------------------------------------------------------------------------------

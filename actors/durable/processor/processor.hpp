@@ -40,7 +40,7 @@ private:
   /// What a queued input counts beyond its content.
   static constexpr std::size_t input_overhead_bytes = 1024;
 
-  enum class startup : std::uint8_t { disabled, opening, loading_receipts, complete };
+  enum class startup : std::uint8_t { disabled, opening, loading_shared_rows, spilling, complete };
 
   /// A commit batch, from its first run until its outcome is known. It is *open* until it is proposed.
   struct pending_commit {
@@ -49,8 +49,11 @@ private:
     std::size_t size = 0;
     std::size_t awaited_deliveries = 0; ///< Local messages whose handlers have not finished.
     millis awaits_since = {};
+    millis sealed_at = {};
     receipt_table::update receipts = {};
-    bool has_cleanup = false;
+    staging_area::update staged_messages = {};
+    staging_area::update staged_receipts = {};
+    std::size_t cleanup_items = 0;
     bool needs_space = false;
   };
 
@@ -60,7 +63,10 @@ private:
   };
 
   // processor.cpp
-  void load_receipts(const row_storage::deadline_cursor& first);
+  using inherited_rows = std::vector<receipt_table::inherited_staging_row>;
+  void load_shared_rows(const row_storage::deadline_cursor& first, inherited_rows found);
+  void spill_inherited(inherited_rows rows);
+  void finish_startup();
   void poll_due_rows();
   void on_due(due_queue queue, due_work& work);
 
@@ -78,6 +84,7 @@ private:
   void on_unavailable(const failure& error) override;
 
   // runs.cpp
+  bool awaits_spill(const activation& actor);
   void schedule(activation& actor);
   void start_runs();
   void start_run(activation& actor);
@@ -102,8 +109,11 @@ private:
   // commits.cpp
   [[nodiscard]] bool takes_only_removals() const;
   void join_batch(finished_run& run);
+  bool awaits_more_runs();
   void poll_batch();
   void seal_batch();
+  void write_changes(finished_run& run, commit_batch& to);
+  void on_unstaged(const staging_area::staged_row& message);
   void on_committed() override;
   void on_discarded(const failure& error) override;
 
@@ -113,7 +123,7 @@ private:
   subscriptions subscriptions_{io_};
   due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
   cleanup_queue cleanup_{io_, scanner_};
-  outbox outbox_{io_, cleanup_};
+  outbox outbox_{io_, cleanup_, [this](const staging_area::staged_row& message) { on_unstaged(message); }};
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
   running_effects effects_{io_};
   receipt_table receipts_{io_};

@@ -39,6 +39,14 @@ job_kind pool_for(const phase::running& run) {
   return job_kind::accepted;
 }
 
+std::uint64_t oldest_pushed_number(const input_list& inputs) {
+  auto oldest = UINT64_MAX;
+  for (const auto& each : inputs)
+    if (const auto* incoming = std::get_if<inbox_input>(each.content.get()))
+      oldest = std::min(oldest, incoming->content.envelopes.front().position.number);
+  return oldest;
+}
+
 void leave_queue(activation& actor) {
   if (const auto* queued = std::get_if<phase::queued>(&actor.state))
     actor.queues->of(queued->kind).waiting.erase(queued->position);
@@ -48,6 +56,14 @@ void leave_queue(activation& actor) {
 } // namespace
 
 // -- starting ---------------------------------------------------------------------------------------------------------
+
+/// A purge sees only stored messages.
+bool processor::awaits_spill(const activation& actor) {
+  if (actor.repairs.empty() || !is_repair(*actor.repairs.front().content, repair_kind::purge))
+    return false;
+  auto prefix = name_of(row_kind::outbox, *actor.id);
+  return !outbox_.staged().find_all(prefix).empty();
+}
 
 /// Moves an actor to the phase that its work calls for. It may no longer exist afterwards.
 void processor::schedule(activation& actor) {
@@ -60,6 +76,8 @@ void processor::schedule(activation& actor) {
   auto kind = most_urgent_class(actor);
   if (!actor.finished.empty() && kind != run_class::local)
     return;
+  if (awaits_spill(actor))
+    return outbox_.staged().spill_all();
   if (!kind)
     return actors_.deactivate(actor);
   auto& waiting = actor.queues->of(*kind).waiting;
@@ -76,6 +94,8 @@ void processor::start_runs() {
     }
   };
   if (!pipeline_.is_open() || uncommitted_bytes_ >= uncommitted_bytes_max)
+    return;
+  if (outbox_.staged().is_full() || inbox_.staged().is_full())
     return;
   start(run_class::repair, accepted_window);
   start(run_class::local, SIZE_MAX);
@@ -126,11 +146,17 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
     if (earlier.verdict)
       continue;
     for (const auto& [name, change] : earlier.outcome.changes)
-      job->uncommitted.insert_or_assign(name, change);
+      job->overlay.insert_or_assign(name, change);
     std::ranges::copy(earlier.outcome.receipts, std::back_inserter(job->uncommitted_receipts));
   }
+  if (!actor.cached || actor.cached->record.outbox_messages > 0)
+    job->staged = outbox_.staged_by(*actor.id);
+  job->spills = outbox_.staged().spills();
   job->inputs.reserve(inputs.size());
+  auto oldest = oldest_pushed_number(inputs);
   for (const auto& each : inputs) {
+    if (const auto* incoming = std::get_if<inbox_input>(each.content.get()))
+      inbox_.look_up(incoming->content, oldest, job->overlay);
     const auto* batch = std::get_if<request_batch>(each.content.get());
     job->inputs.push_back({each.content, batch != nullptr ? receipts_.find(*batch) : receipt_lookup{}});
   }
@@ -149,7 +175,7 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
   auto& run = end_run(actor);
   if (!result)
     return decide(run, result.error());
-  auto& outcome = run.outcome = *std::move(result);
+  auto& outcome = run.outcome = std::move(result).value();
   if (run.inputs.empty())
     return decide(run, {status::errored, "the run has been discarded"});
   requeue(run, outcome.results.size());

@@ -20,7 +20,7 @@ std::size_t size_of(const row_change& x) {
 } // namespace
 
 void throw_corrupt_row(std::string_view name, const failure& error) {
-  if (kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts)
+  if (kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts || is_staging_row(name))
     throw std::runtime_error{"a shared row of the partition is damaged: " + error.message};
   throw std::runtime_error{"a row of " + describe_actor(parse_name(name).value_or(row_name{}).actor)
                            + " is damaged: " + error.message};
@@ -102,7 +102,7 @@ void actor_rows::scan(row_kind kind, const visitor& visit) const {
 
 void actor_rows::change(row_change next) {
   auto [it, is_new] = changes_.try_emplace(next.name);
-  undo_.try_emplace(next.name, is_new ? std::nullopt : std::optional{it->second});
+  undo_.try_emplace(it->first, is_new ? std::nullopt : std::optional{it->second});
   changed_bytes_ += size_of(next) - (is_new ? 0 : size_of(it->second));
   it->second = std::move(next);
 }
@@ -141,10 +141,13 @@ bool actor_rows::frees_space(std::size_t state_before, std::size_t state_after) 
   auto needed = state_after + change_overhead_bytes; // a number with fewer digits is not a removal
   for (const auto& [name, each] : changes_)
     needed += each.value && is_counted(each) ? size_of(each) : 0;
-  for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next)
-    if (auto old =
-          is_counted(next->second) ? track_disk_error([&] { return stored_rows_.get(next->first); }) : std::nullopt)
+  for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next) {
+    auto is_new_message = kind_of(next->first) == row_kind::outbox && next->second.value;
+    if (!is_counted(next->second) || is_new_message)
+      continue;
+    if (auto old = track_disk_error([&] { return stored_rows_.get(next->first); }))
       freed += size_of({old->name, old->value});
+  }
   return freed >= needed;
 }
 
@@ -155,10 +158,11 @@ void actor_rows::set_savepoint() {
 
 void actor_rows::rollback() {
   for (auto& [name, before] : std::exchange(undo_, {})) {
+    auto changed = changes_.find(name);
     if (before)
-      changes_[name] = std::move(*before);
+      changed->second = std::move(*before);
     else
-      changes_.erase(name);
+      changes_.erase(changed);
   }
   changed_bytes_ = savepoint_size_;
 }

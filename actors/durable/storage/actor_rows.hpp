@@ -121,6 +121,7 @@ public:
   void rethrow_disk_error() const;
 
   change_map take_changes() {
+    undo_.clear();
     return std::exchange(changes_, {});
   }
 
@@ -131,7 +132,8 @@ private:
   const key_rows& stored_rows_;
   durable_id actor_;
   change_map changes_;
-  std::map<std::string, std::optional<row_change>> undo_; ///< Entries of `changes_` at the savepoint.
+  /// Entries of `changes_` at the savepoint. The keys refer to those of `changes_`.
+  std::map<std::string_view, std::optional<row_change>> undo_;
   std::size_t changed_bytes_ = 0;
   std::size_t savepoint_size_ = 0;
   mutable std::exception_ptr disk_error_;

@@ -6,55 +6,80 @@ namespace kommander::durable {
 
 namespace {
 
-/// A commit batch takes no more changes at this size.
+/// Commit batches take no more changes while this many bytes of them are in flight.
 constexpr std::size_t cleanup_bytes_target = std::size_t{256} << 10;
+
+constexpr std::size_t cleanup_item_bytes = 32;
+
+/// Spilled rows are not in the entry, and count only for the work of applying it.
+constexpr std::size_t spilled_bytes_divisor = 8;
 
 } // namespace
 
-void cleanup_queue::add(cleanup_change next, millis delay) {
-  auto size = next.change.name.size() + (next.change.value ? next.change.value->size() : 0) + 32;
-  io_.context->counters->record_error(next.change);
-  items_.push_back({std::move(next), size});
-  bytes_ += size;
+void cleanup_queue::push(item next, millis delay) {
+  bytes_ += next.size;
+  waiting_bytes_ += next.size;
+  items_.push_back(std::move(next));
   flush_at_ = std::min(flush_at_, io_.now() + delay);
 }
 
+void cleanup_queue::add(cleanup_change next, millis delay) {
+  auto size = next.change.name.size() + (next.change.value ? next.change.value->size() : 0) + cleanup_item_bytes;
+  io_.context->counters->record_error(next.change);
+  push({std::move(next), size}, delay);
+}
+
+void cleanup_queue::add(spill next, std::size_t spilled_bytes, std::function<void()> callback) {
+  auto size = next.row.name.size() + spilled_bytes / spilled_bytes_divisor + cleanup_item_bytes;
+  push({std::move(next), size, std::move(callback)}, {});
+}
+
+void cleanup_queue::on_spilled(const row_change& change) {
+  earliest_deadlines added;
+  added.add(change);
+  scanner_.on_commit(added);
+}
+
 void cleanup_queue::after_commit(millis delay, std::function<void()> callback) {
-  items_.push_back({std::move(callback)});
-  flush_at_ = std::min(flush_at_, io_.now() + delay);
+  push({.callback = std::move(callback)}, delay);
 }
 
 bool cleanup_queue::is_due() {
   return !items_.empty() && in_flight_ == 0 && (bytes_ >= cleanup_bytes_target || io_.is_due(flush_at_));
 }
 
-bool cleanup_queue::take(std::vector<cleanup_change>& to) {
-  if (items_.empty() || in_flight_ > 0)
-    return false;
-  for (std::size_t size = 0; in_flight_ < items_.size() && size < cleanup_bytes_target; ++in_flight_) {
-    size += items_[in_flight_].size;
-    if (const auto* change = std::get_if<cleanup_change>(&items_[in_flight_].content))
-      to.push_back(*change);
+/// The limit is for all batches in flight, so that a backlog of expiries gets a bounded share of the log.
+std::size_t cleanup_queue::take(commit_batch& to) {
+  auto before = in_flight_;
+  for (; in_flight_ < items_.size() && bytes_ - waiting_bytes_ < cleanup_bytes_target; ++in_flight_) {
+    const auto& next = items_[in_flight_];
+    waiting_bytes_ -= next.size;
+    if (const auto* change = std::get_if<cleanup_change>(&next.content))
+      to.cleanup.push_back(*change);
+    else if (const auto* removal = std::get_if<spill>(&next.content))
+      to.spills.push_back(*removal);
   }
   if (in_flight_ == items_.size())
     flush_at_ = millis::max();
-  return true;
+  return in_flight_ - before;
 }
 
 void cleanup_queue::on_discarded() {
+  waiting_bytes_ = bytes_;
   if (std::exchange(in_flight_, 0) > 0)
     flush_at_ = {};
 }
 
-void cleanup_queue::on_committed() {
-  require_invariant(in_flight_ <= items_.size(), "cleanup changes stay queued until they are applied");
+void cleanup_queue::on_committed(std::size_t count) {
+  require_invariant(count <= in_flight_, "cleanup changes stay queued until they are applied");
   earliest_deadlines added;
-  for (; in_flight_ > 0; --in_flight_, items_.pop_front()) {
-    bytes_ -= items_.front().size;
-    if (const auto* applied = std::get_if<cleanup_change>(&items_.front().content))
-      added.add(applied->change);
-    else
-      std::get<1>(items_.front().content)();
+  for (; count > 0; --count, --in_flight_, items_.pop_front()) {
+    const auto& applied = items_.front();
+    bytes_ -= applied.size;
+    if (const auto* change = std::get_if<cleanup_change>(&applied.content))
+      added.add(change->change);
+    if (applied.callback)
+      applied.callback();
   }
   scanner_.on_commit(added);
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/durable/storage/staging_rows.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -23,8 +25,18 @@ row_storage::deadline_page read_page(const host_context& context, due_queue queu
   return context.read_deadlines(static_cast<std::uint8_t>(queue), first, end);
 }
 
+/// Returns the staged messages, if the page has a record that may count some.
+change_map read_staged_for(const host_context& context, const row_storage::deadline_page& page) {
+  change_map found;
+  if (std::ranges::any_of(page.rows, [](const row& each) { return kind_of(each.name) == row_kind::record; }))
+    context.read(context.keys.first, [&](const key_rows& rows) { found = read_staged_messages(rows, context.keys); });
+  return found;
+}
+
 /// A record without a state is kept for the rows that it numbers or counts. A batch that removes one renews its deadline.
-row_change expire_record(const host_context& context, const durable_id& actor, const row& stored) {
+/// `staged` was read before the outbox is, so a spill in between hides no message.
+row_change expire_record(const host_context& context, const durable_id& actor, const row& stored,
+                         const change_map& staged) {
   return context.with_rows(actor, [&](const actor_rows& rows) -> row_change {
     auto has = [&](row_kind kind) {
       auto found = false;
@@ -34,6 +46,9 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
     if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage) || has(row_kind::suspension)
         || has(row_kind::waiting_ask))
       return {stored.name, stored.value};
+    auto outbox = rows.name(row_kind::outbox);
+    if (auto next = staged.lower_bound(outbox); next != staged.end() && next->first.starts_with(outbox))
+      return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_min};
     if (has(row_kind::outbox))
       return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_max};
     return {stored.name};
@@ -41,9 +56,9 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
 }
 
 /// Removes or postpones a due record, request receipt or idempotency key.
-row_change expire(const host_context& context, const row_name& parts, const row& stored) {
+row_change expire(const host_context& context, const row_name& parts, const row& stored, const change_map& staged) {
   if (parts.kind == row_kind::record)
-    return expire_record(context, parts.actor, stored);
+    return expire_record(context, parts.actor, stored, staged);
   if (auto later = context.postpone(stored.name, stored.value))
     return *later;
   auto [content, guard] = unpack_guarded(stored.value);
@@ -68,7 +83,7 @@ bool is_suspended(const host_context& context, const row& stored) {
   });
 }
 
-void classify(const host_context& context, due_queue queue, row& stored, due_work& to) {
+void classify(const host_context& context, due_queue queue, row& stored, const change_map& staged, due_work& to) {
   auto parts = parse_name(stored.name);
   if (!parts)
     return;
@@ -91,7 +106,8 @@ void classify(const host_context& context, due_queue queue, row& stored, due_wor
       break;
     case due_queue::inbox: to.inbox_receipts.push_back(std::move(stored)); break;
     case due_queue::suspensions: break;
-    case due_queue::expiry: to.expiries.push_back({expire(context, *parts, stored), hash64(stored.value.view())});
+    case due_queue::expiry:
+      to.expiries.push_back({expire(context, *parts, stored, staged), hash64(stored.value.view())});
   }
 }
 
@@ -178,10 +194,11 @@ void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) 
   current.is_reading = true;
   auto read = [queue, first = std::exchange(current.next, {never}), end, is_retry](const host_context& context) {
     auto page = read_page(context, queue, first, end);
+    auto staged = read_staged_for(context, page);
     due_work work;
     for (auto& each : page.rows)
       if (!is_retry || !is_suspended(context, each))
-        classify(context, queue, each, work);
+        classify(context, queue, each, staged, work);
     work.next = std::move(page.next);
     return work;
   };

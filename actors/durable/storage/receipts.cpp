@@ -51,6 +51,8 @@ receipt_table::page receipt_table::load(const host_context& context, const row_s
     shared_row_id id{each.key_hash, each.name};
     if (kind_of(each.name) == row_kind::receipts)
       found.rows.push_back({id, without_responses(decode_row<receipt_row>(each.name, each.value))});
+    else if (is_staging_row(each.name))
+      found.staging_rows.push_back({id, decode_row<staging_row>(each.name, each.value).sequence, each.value.size()});
     else if (id != last_batch_row(context.keys.last)) // from before a split or merge
       found.rows.push_back({id, {}});
   }

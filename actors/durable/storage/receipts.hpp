@@ -47,9 +47,17 @@ public:
 
   explicit receipt_table(host_io& io) : io_{io}, index_{0, slot_hash{io.context->random()}} {}
 
+  /// Shared rows have one index, so `load` finds these too.
+  struct inherited_staging_row {
+    shared_row_id id;
+    std::uint64_t sequence = 0;
+    std::size_t size = 0;
+  };
+
   struct page {
     std::vector<stored_row> rows; ///< An obsolete one has no receipts.
     std::optional<row_storage::deadline_cursor> next;
+    std::vector<inherited_staging_row> staging_rows = {};
   };
 
   /// Reads a part of what earlier processors have left. Blocks.

@@ -99,6 +99,10 @@ durable_id row_name::peer() const {
   return consume_id(rest).value_or(durable_id{});
 }
 
+std::uint64_t message_number(std::string_view name) {
+  return read_big_endian(name.substr(name.size() - std::min(name.size(), sizeof(std::uint64_t))));
+}
+
 std::uint64_t queue_position(std::string_view effect) {
   constexpr auto width = sizeof(std::uint64_t);
   return consume_id(effect) && effect.size() == 2 * width ? read_big_endian(effect.substr(width)) : 0;
@@ -133,6 +137,7 @@ std::string group_of(std::string_view name, bool listed) {
     case row_kind::effect:
     case row_kind::channel:
     case row_kind::timer:
+    case row_kind::staged_messages:
     case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
     default: return {};
   }

@@ -34,10 +34,16 @@ enum class row_kind : char {
   table = 't',       ///< Table number, key: the application's value.
   recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
   waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
+  staged_messages = 'x', ///< A shared row, with the senders' type, a zero and a number: `staging_row`. Listed.
+  staged_receipts = 'y', ///< A shared row, with a random name: `staging_row`.
 };
 
 inline row_kind kind_of(std::string_view name) noexcept {
   return static_cast<row_kind>(name.empty() ? '\0' : name.front());
+}
+
+inline bool is_staging_row(std::string_view name) noexcept {
+  return kind_of(name) == row_kind::staged_messages || kind_of(name) == row_kind::staged_receipts;
 }
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
@@ -82,11 +88,14 @@ shared_row_id receipts_row(std::uint32_t first_hash, std::uint64_t random);
 /// Unset if the name is malformed.
 std::optional<row_name> parse_name(std::string_view name);
 
+/// Returns the number at the end of an outbox row's name.
+std::uint64_t message_number(std::string_view name);
+
 /// Returns the position of an ordered effect's row in its queue, from 1. Returns 0 for any other effect.
 std::uint64_t queue_position(std::string_view effect);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
-/// records, suspensions, dead letters, effects, channels, timers and outbox rows are counted.
+/// records, suspensions, dead letters, effects, channels, timers, outbox rows and their staging rows are counted.
 std::string group_of(std::string_view name, bool listed);
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
@@ -117,7 +126,8 @@ struct actor_record {
   std::optional<bytes> state = {}; ///< Unset if the actor does not exist and the record only protects other rows.
   std::uint64_t last_number = 0;   ///< Last number assigned to an effect, table or other row.
   std::uint64_t incarnation = 0;   ///< How often the actor has been destroyed.
-  /// Upper bounds, because acknowledgements do not touch the record. A request recounts them when they reach their limit.
+  /// Upper bounds that include staged messages, because acknowledgements do not write the record. A request recounts them
+  /// when they reach their limit.
   std::uint64_t outbox_messages = 0;
   std::uint64_t outbox_bytes = 0;
   /// A record without a state is kept until then. Fixed at its creation, so it also tells it from its successors.
@@ -135,10 +145,23 @@ struct actor_record {
   [[nodiscard]] bool is_outbox_at_limit() const noexcept {
     return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
   }
+
+  /// Tightens the bounds after a message has left the outbox. A recount stops at the limit, so it may have missed that one.
+  void uncount_message(std::size_t size) noexcept {
+    if (is_outbox_at_limit())
+      return;
+    outbox_messages -= 1;
+    outbox_bytes -= size;
+  }
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
                  layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end,
                  has_purged)
+
+struct outbox_usage {
+  std::uint64_t messages = 0;
+  std::uint64_t size = 0; ///< In bytes.
+};
 
 /// The last request batch in one of a client's slots, for deduplicating retries.
 struct receipt {
@@ -191,6 +214,14 @@ struct inbox_receipt {
   std::uint64_t attempts = 0;
 };
 KOMMANDER_FIELDS(inbox_receipt, handled, attempts)
+
+/// The outbox rows or the inbox receipts that one commit batch has written for other partitions.
+struct staging_row {
+  std::uint64_t sequence = 0;       ///< Orders the staging rows of one processor.
+  std::uint64_t oldest_message = 0; ///< A lower bound on the numbers of its messages.
+  bytes rows = {};                  ///< An encoded vector of `row_change`. Most receipt checks need not decode it.
+};
+KOMMANDER_FIELDS(staging_row, sequence, oldest_message, rows)
 
 struct timer_row {
   packed message;

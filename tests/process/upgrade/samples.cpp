@@ -333,7 +333,7 @@ named_samples samples_of_services() {
     request_batch_result, continuation, change_list, push_result, store_query, receipt_check, bundle_result,
     cleanup_entry, inspection_query, list_response, count_response, actor_details, repair_result, kv::wire::command,
     kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value, envelope,
-    partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row>();
+    partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row, staging_row>();
 }
 
 named_samples samples_of_small_formats() {

@@ -72,6 +72,26 @@ CAF_TEST(the bank finds a receipt of a message that is dropped early) {
   CAF_CHECK_NOT_EQUAL(first_complaint("inbox-receipt-dropped-early"), "");
 }
 
+CAF_TEST(the bank finds inherited staging rows that are not spilled) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("inherited-rows-not-spilled"), "");
+}
+
+CAF_TEST(the bank finds a receipt check that ignores staged messages) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("check-ignores-staged-messages"), "");
+}
+
+CAF_TEST(the bank finds a staged receipt that is ignored) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("staged-receipt-ignored"), "");
+}
+
+CAF_TEST(the bank finds a staged message that overtakes a stored one) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("staged-message-overtakes"), "");
+}
+
+CAF_TEST(the bank finds a copy of a staging row that ignores its lower bound) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("copy-ignores-lower-bound"), "");
+}
+
 CAF_TEST(the bank finds a receipt of a batch that is dropped early) {
   CAF_CHECK_NOT_EQUAL(first_complaint("batch-receipt-dropped-early"), "");
 }

@@ -24,7 +24,8 @@ struct local_fixture : manual_probes {
   }
 
   std::size_t channel_rows() const {
-    return rows.count(row_kind::outbox) + rows.count(row_kind::inbox) + rows.count(row_kind::channel);
+    return rows.count(row_kind::outbox) + rows.count(row_kind::inbox) + rows.count(row_kind::channel)
+           + rows.count(row_kind::staged_messages) + rows.count(row_kind::staged_receipts);
   }
 
   void drain_channels() {

@@ -122,6 +122,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   /// Work as the real store would do it: point reads and seeks, and written records including index keys.
   mutable std::size_t reads = 0;
   std::size_t records = 0;
+  mutable std::set<row_kind> kinds_read;
   mutable std::set<std::string, std::less<>> read_by_entry;
 
   std::optional<row> get(std::string_view name) const override {
@@ -132,6 +133,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
     if (name.starts_with(broken_kind))
       throw std::runtime_error{"input/output error"};
     ++reads;
+    kinds_read.insert(kind_of(name));
     read_by_entry.emplace(name);
     auto found = all.find(name);
     return found == all.end() ? std::nullopt : std::optional{found->second};
@@ -139,15 +141,20 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
 
   void scan(const name_range& names, const row_visitor& visit) const override {
     ++reads;
-    for (auto next = all.lower_bound(names.first); next != all.end() && next->first < names.end && visit(next->second);)
-      ++next;
+    const auto& first = std::max(names.prefix, names.first);
+    kinds_read.insert(kind_of(first));
+    for (auto next = all.lower_bound(first); next != all.end(); ++next) {
+      auto is_in_range = next->first.starts_with(names.prefix) && (names.end.empty() || next->first < names.end);
+      if (!is_in_range || !visit(next->second))
+        break;
+    }
   }
 
-  row_storage::deadline_page scan_deadlines(std::uint8_t queue, hash_range, const row_storage::deadline_cursor& first,
-                                            time_span end) const override {
+  row_storage::deadline_page scan_deadlines(std::uint8_t queue, hash_range keys,
+                                            const row_storage::deadline_cursor& first, time_span end) const override {
     std::set<row_storage::deadline_cursor> index;
     for (const auto& [name, each] : all)
-      if (each.deadline && queues.at(name) == queue)
+      if (each.deadline && queues.at(name) == queue && keys.contains(each.key_hash))
         index.insert({*each.deadline, name});
     row_storage::deadline_page page;
     for (auto next = index.lower_bound(first); next != index.end() && !page.next; ++next)
@@ -177,7 +184,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   }
 
   static bool is_shared(std::string_view name) {
-    return kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts;
+    return kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts || is_staging_row(name);
   }
 
   void put_blind(row next, std::uint8_t queue, std::optional<row_storage::replaced_row> before) override {
@@ -233,12 +240,17 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
     return static_cast<const deadline_reader&>(*this);
   }
 
-  std::optional<std::string> list(const name_range&, hash_range, const row_visitor&) const override {
-    return {};
+  std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override {
+    scan(names, [&](const row& each) { return !each.listed || !keys.contains(each.key_hash) || visit(each); });
+    return std::nullopt;
   }
 
   row_counts counts() const override {
-    return {};
+    row_counts found;
+    for (const auto& [name, each] : all)
+      if (auto group = group_of(name, each.listed); !group.empty())
+        ++found[group];
+    return found;
   }
 
   /// Leaves out the id of the last batch, which stays forever.
@@ -325,7 +337,7 @@ struct manual_partition {
     restart();
   }
 
-  /// Keeps a new actor from delivering locally, as if its receivers were in another partition.
+  /// Keeps a new actor from delivering locally. Its messages and their receipts get rows of their own, without staging.
   void use_channels(const durable_id& sender) {
     if (auto name = name_of(row_kind::record, sender); !rows.all.contains(name))
       rows.put({name, encode(actor_record{.has_purged = true})});
@@ -437,10 +449,18 @@ struct manual_partition {
         each({status::success, {}}), ++steps;
       for (const auto& each : routes_calls ? std::exchange(open.calls, {}) : std::vector<host_call>{})
         route(each), ++steps;
-      steps += std::erase_if(routed, [&](const auto& each) {
-        return responses.contains(each.first) && (each.second.on_done(responses.at(each.first), {}), true);
-      });
+      steps += complete_routed_calls();
     }
+  }
+
+  /// Returns how many had a response.
+  std::size_t complete_routed_calls() {
+    return std::erase_if(routed, [&](const auto& each) {
+      auto response = responses.find(each.first);
+      if (response != responses.end())
+        each.second.on_done(response->second, {});
+      return response != responses.end();
+    });
   }
 
   void route(const host_call& call) {

@@ -119,7 +119,7 @@ public:
     expect(rest[row_kind::history] <= 3 * rest[row_kind::record], "the histories exceed their limit");
     rest.erase(row_kind::history);
     for (auto kind : {row_kind::record, row_kind::key, row_kind::receipts, row_kind::last_batch, row_kind::inbox,
-                      row_kind::channel, row_kind::repair})
+                      row_kind::staged_receipts, row_kind::channel, row_kind::repair})
       rest.erase(kind);
     if (!rest.empty())
       expect(false, "some of the rows " + rows_text() + " should be gone");
