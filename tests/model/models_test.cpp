@@ -44,6 +44,6 @@ CAF_TEST(channels and local delivery handle each message once and in order) {
   check_model("messages");
 }
 
-CAF_TEST(the design of streams handles each message once and in order) {
-  check_model("streams");
+CAF_TEST(staged messages are handled once and in order) {
+  check_model("staging");
 }

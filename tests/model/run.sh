@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | streams]. Default: all.
+# Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | staging]. Default: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -123,27 +123,28 @@ if [ "${1:-messages}" = messages ]; then
     check_fails "local delivery, seeded bug $bug" local -DBUG=$bug
   done
 fi
-if [ "${1:-streams}" = streams ]; then
-  compiler_options="-O0 -DNOREDUCE"
+if [ "${1:-staging}" = staging ]; then
+  compiler_options="-O1 -DNOREDUCE"
   sizes="-m10000 -w20"
-  check "two senders, two faults" streams -DFAULTS=2
-  check "two receivers, two faults" streams -DFAN_OUT -DFAULTS=2
-  check "an inbox and a purge" streams -DPAIRS=1 -DINBOX -DPURGE
-  check "backpressure" streams -DPAIRS=1 -DINBOX -DBACKPRESSURE -DMESSAGES=3
-  check "a backup, two faults" streams -DPAIRS=1 -DBACKUP -DFAULTS=2
+  check "three staged messages" staging -DCOUNT=3 -DFAULTS=0
+  check "two staged receipts, one fault" staging -DRECEIVER
+  check "two staged receipts, a backup" staging -DRECEIVER -DBACKUP -DFAULTS=0
+  check "two staging rows, three splits and merges" staging_moves
+  compiler_options="-O0 -DNOREDUCE"
+  check "two staged messages, two faults" staging -DFAULTS=2
+  check "two staged messages, a backup, one fault" staging -DBACKUP
   compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
-  for bug in PUSH_BEFORE_COMMIT PUSH_SKIPS_OLDEST PUSH_DIVIDES_NUMBER DUPLICATE_ACK_BEFORE_COMMIT ACK_IGNORES_RANGE \
-    MARK_IGNORES_SENDERS MARK_GOES_BACK MARKS_NOT_MOVED MERGE_TAKES_HIGHER_MARK OUTBOX_NOT_MOVED NUMBERS_RESTART \
-    LOCAL_OVERTAKES_OUTBOX; do
-    check_fails "streams, seeded bug $bug" streams -DFAULTS=2 -DBUG=$bug
+  for bug in CHECK_IGNORES_STAGED CHECK_IGNORES_OBSOLETE NEWEST_ROW_FIRST RUN_BEFORE_SPILL FIRST_IGNORES_STAGED \
+    SPILL_LOWERS_COUNT CHECK_IGNORES_STORED LOAD_WITHOUT_BARRIER SPILL_KEEPS_PROOF RUN_MISSES_SPILL; do
+    check_fails "staged messages, seeded bug $bug" staging -DBUG=$bug
   done
-  for bug in OVERTAKES_INBOX PURGE_WITHOUT_TOMBSTONE; do
-    check_fails "inboxes, seeded bug $bug" streams -DPAIRS=1 -DINBOX -DPURGE -DBUG=$bug
+  check_fails "staged messages, seeded bug COPY_AFTER_READ" staging -DCOUNT=3 -DFAULTS=0 -DBUG=COPY_AFTER_READ
+  for bug in STORED_RECEIPT_FIRST STORED_RECEIPT_ADMITS CHECK_DROPS_SUCCESSOR INHERITED_NEWEST_FIRST NEWEST_NOT_RAISED \
+    NEWEST_STARTS_AT_ZERO PUSH_TIME_IGNORED; do
+    check_fails "staged receipts, seeded bug $bug" staging -DRECEIVER -DBUG=$bug
   done
-  for bug in CONGESTION_IGNORED CONGESTION_NOT_POLLED; do
-    check_fails "backpressure, seeded bug $bug" streams -DPAIRS=1 -DINBOX -DBACKPRESSURE -DMESSAGES=3 -DBUG=$bug
-  done
-  for bug in PUSH_TIME_IGNORED ACK_TIME_BEFORE_COMMIT DUPLICATE_ACK_WITHOUT_TIME MOVE_LOSES_TIME; do
-    check_fails "backup, seeded bug $bug" streams -DPAIRS=1 -DBACKUP -DFAULTS=2 -DBUG=$bug
+  check_fails "backup, seeded bug QUERY_TIME_IGNORED" staging -DRECEIVER -DBACKUP -DFAULTS=0 -DBUG=QUERY_TIME_IGNORED
+  for bug in COPY_IGNORES_HASH FENCE_IGNORED FENCED_ROWS_DROPPED LIMIT_NOT_LOWERED LIMIT_AT_FENCE; do
+    check_fails "splits and merges, seeded bug $bug" staging_moves -DBUG=$bug
   done
 fi
