@@ -22,3 +22,12 @@ CAF_TEST(each kind of row prints its results and passes its audit) {
   CAF_CHECK(rows["effects"].at("peak_in_flight").get<int>() > 0);
   CAF_CHECK(rows["many"].at("peak_resident_mebibytes").get<double>() > 0);
 }
+
+CAF_TEST(every account is exact after kills and pauses and splits and merges at full rate) {
+  auto run = test::run_bench({"--mode", "durable", "--actors", "500", "--row", "split", "faults"});
+  CAF_REQUIRE(run.end == test::ending{});
+  CAF_CHECK(run.output.find("internal error") == std::string::npos); // a new host would hide it
+  CAF_CHECK(run.rows["split"].at("partitions").get<int>() >= 2);
+  for (const auto* field : {"kills", "pauses", "splits", "merges", "accepted"})
+    CAF_CHECK(run.rows["faults"].at(field).get<double>() > 0);
+}

@@ -54,7 +54,7 @@ void observer::describe(observation& seen, json_line& line) {
   auto lateness = delays_of(tickers_, seen.period);
   auto each = 1e6 / std::max(seen.finished(), 1.0);
   line.add("seconds", seen.seconds())
-    .add("per_second", seen.finished() / seen.seconds())
+    .add("per_second", seen.per_second())
     .add("accepted_per_second", static_cast<double>(seen.calls.accepted.size()) / seen.seconds())
     .add("p50_microseconds", quantile(seen.calls.accepted, 0.5))
     .add("p99_microseconds", quantile(seen.calls.accepted, 0.99))

@@ -22,6 +22,10 @@ struct observation {
     return std::max(0.0, static_cast<double>(calls.accepted.size()) - (backlog - backlog_before));
   }
 
+  [[nodiscard]] double per_second() const {
+    return finished() / seconds();
+  }
+
   /// Appends the period that follows.
   void extend(const observation& next);
 };

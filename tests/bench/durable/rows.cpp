@@ -2,7 +2,9 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <future>
 
+#include "tests/bench/durable/faults.hpp"
 #include "tests/bench/durable/observer.hpp"
 #include "tests/bench/durable/postgres.hpp"
 #include "tests/bench/durable/size.hpp"
@@ -12,14 +14,14 @@ namespace kommander::bench::bank {
 
 namespace {
 
-/// A receipt expires after 35 s: the timeout of its request, and 5 s more.
-constexpr double past_expiry_seconds = 37;
+/// Idempotency keys expire after 10 s here, and a busy store flushes as often.
+constexpr double past_expiry_seconds = 15;
 
 struct durable_row;
 
 /// Adds its results to the line. Returns the rate.
 using row_function = double(const bench_options&, const durable_row&, json_line&);
-row_function measure_requests, measure_http, measure_hops, measure_overload;
+row_function measure_requests, measure_http, measure_hops, measure_split, measure_overload;
 
 struct durable_row {
   std::string name;
@@ -29,7 +31,7 @@ struct durable_row {
   load_kind load = load_kind::deposits;
   std::uint64_t actors = 10'000;
   std::size_t in_flight = 256;
-  std::uint32_t partitions = 4;
+  std::uint32_t partitions = 1;
   double warm_up_seconds = past_expiry_seconds;
   double seconds = 10;
   bool by_default = true;
@@ -40,40 +42,43 @@ const std::vector<durable_row>& durable_rows() {
   using enum load_kind;
   static const std::vector<durable_row> all{
     {.name = "spread", .script = sql::update, .goal = 3},
-    {.name = "wide", .script = sql::upsert, .goal = 2, .actors = 2'000'000, .seconds = 90 - past_expiry_seconds},
-    {.name = "keys", .script = sql::keyed_update, .load = keyed_deposits},
-    {.name = "transfers", .script = sql::transfer, .goal = 2, .load = transfers},
-    {.name = "reads", .script = sql::read, .goal = 1.2, .load = reads, .warm_up_seconds = 1},
-    {.name = "single", .script = sql::update, .goal = 0.9, .actors = 1, .in_flight = 1},
+    {.name = "wide", .script = sql::upsert, .goal = 1.2, .actors = 2'000'000, .seconds = 90 - past_expiry_seconds},
+    {.name = "keys", .script = sql::keyed_update, .goal = 2, .load = keyed_deposits},
+    {.name = "transfers", .script = sql::transfer, .goal = 2.5, .load = transfers},
+    {.name = "spread-3", .script = sql::update, .goal = 2, .partitions = 3},
+    {.name = "transfers-3", .script = sql::transfer, .goal = 1.3, .load = transfers, .partitions = 3},
+    {.name = "reads", .script = sql::read, .goal = 1.5, .load = reads, .warm_up_seconds = 1},
+    {.name = "single", .script = sql::update, .goal = 0.5, .actors = 1, .in_flight = 1},
     {.name = "single-transfer",
      .script = sql::transfer,
-     .goal = 0.45,
+     .goal = 0.5,
      .load = awaited_transfers,
      .actors = 100,
      .in_flight = 1},
-    {.name = "hop", .measure = measure_hops, .actors = 3, .in_flight = 1, .warm_up_seconds = 1},
-    {.name = "slow",
-     .script = sql::slow_update,
-     .load = slow_deposits,
-     .actors = 200,
-     .in_flight = 200,
-     .partitions = 1},
+    {.name = "hop", .measure = measure_hops, .actors = 3, .in_flight = 1, .partitions = 4, .warm_up_seconds = 1},
+    {.name = "slow", .script = sql::slow_update, .load = slow_deposits, .actors = 200, .in_flight = 200},
     {.name = "hot", .script = sql::update, .actors = 1},
     {.name = "http", .measure = measure_http, .by_default = false},
+    {.name = "split",
+     .measure = measure_split,
+     .load = mixed,
+     .actors = 2'000'000,
+     .warm_up_seconds = 30,
+     .seconds = 5,
+     .by_default = false},
+    {.name = "faults", .partitions = 2, .seconds = 120, .by_default = false, .print = measure_faults},
     {.name = "overload",
      .measure = measure_overload,
      .load = mixed,
      .actors = 2'000'000,
      .in_flight = 1024,
-     .partitions = 1,
      .seconds = 600,
      .by_default = false},
-    {.name = "idle", .seconds = 3, .by_default = false, .print = measure_idle_actors},
-    {.name = "many", .actors = UINT64_MAX, .by_default = false, .print = measure_size},
-    {.name = "waits", .seconds = 30, .by_default = false, .print = measure_waits},
+    {.name = "idle", .partitions = 4, .seconds = 3, .by_default = false, .print = measure_idle_actors},
+    {.name = "many", .actors = UINT64_MAX, .partitions = 4, .by_default = false, .print = measure_size},
+    {.name = "waits", .partitions = 4, .seconds = 30, .by_default = false, .print = measure_waits},
     {.name = "effects",
      .actors = lookup_concurrency,
-     .partitions = 1,
      .warm_up_seconds = 3,
      .by_default = false,
      .print = measure_effects},
@@ -123,7 +128,7 @@ struct loaded_bank {
     line.add("drain_seconds", drain_seconds)
       .add("stored_actors", static_cast<double>(count_accounts(watcher.client).actors));
     accounts.audit(audited);
-    return seen.finished() / seen.seconds();
+    return seen.per_second();
   }
 };
 
@@ -192,6 +197,36 @@ double measure_hops(const bench_options& options, const durable_row&, json_line&
   return cluster.conclude(seen, line);
 }
 
+/// Compares the slowest interval of a split, and of the cleanup after it, with the rate before it.
+double measure_split(const bench_options& options, const durable_row& row, json_line& line) {
+  constexpr int intervals_before = 3, intervals_after = 4;
+  loaded_bank cluster{options};
+  std::optional<callers> load;
+  load.emplace(cluster.nodes.system, call_plan{.in_flight = row.in_flight}, cluster.accounts.requests(row.load));
+  auto before =
+    cluster.watch_after(options.warm_up_seconds, intervals_before * options.seconds, [&] { return load->take(); });
+  auto split = std::async(std::launch::async, [&] {
+    const auto start = steady_clock::now();
+    const change_partitions request = split_partition{.source = partition_id{1}, .timeout = 5min};
+    call(cluster.nodes.handles[0], request).value();
+    return seconds_since(start);
+  });
+  auto total = cluster.watcher.watch(options.seconds);
+  auto slowest = total.per_second();
+  for (auto remaining = intervals_after; remaining > 0;) {
+    if (split.wait_for(0s) == std::future_status::ready)
+      --remaining;
+    auto seen = cluster.watcher.watch(options.seconds);
+    slowest = std::min(slowest, seen.per_second());
+    total.extend(seen);
+  }
+  load.reset();
+  line.add("split_seconds", split.get())
+    .add("before_per_second", before.per_second())
+    .add("slowest_per_second", slowest);
+  return cluster.conclude(total, line);
+}
+
 /// Prints a line for each interval. The load lasts until a split has ended, but at most five minutes longer for that.
 observation watch_overload(loaded_bank& cluster, const durable_row& row, double per_second) {
   const auto seconds = cluster.options.seconds;
@@ -226,7 +261,7 @@ double measure_overload(const bench_options& options, const durable_row& row, js
     auto seen = cluster.run_closed_loop(row.load, in_flight, warm_up, std::min(options.seconds, 10.0));
     return std::max(seen.finished(), 1.0) / seen.seconds();
   };
-  // A longer warm-up would measure during the first splits by load, and understate the top rate.
+  // A longer warm-up would measure a larger store, and understate the top rate.
   auto top_rate = rate_with(row.in_flight / 4, std::min(options.warm_up_seconds, 2.0));
   top_rate = std::max(top_rate, rate_with(row.in_flight, std::min(options.warm_up_seconds, 2.0)));
   line.add("top_per_second", top_rate).add("offered_per_second", 2 * top_rate);
