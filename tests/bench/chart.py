@@ -19,6 +19,8 @@ DURABLE = {"spread": "updates, 10,000 actors", "wide": "updates, 2,000,000 actor
            "single": "one update at a time", "single-transfer": "one transfer at a time",
            "slow": "handlers of 20 ms, 200 in flight", "spread-3": "updates, three partitions",
            "transfers-3": "transfers between three partitions"}
+# These are only in the table.
+MORE_DURABLE = ["spread-8", "transfers-8", "spread-64", "transfers-64", "single-read", "batched", "hop", "http"]
 STORE = {"put-1": "one put at a time", "put-256": "put, 256 in flight", "get-64": "linearizable get, 64 in flight",
          "http-put-256": "put over HTTP, 256 connections", "far-16": "put, 20 ms round trip, 16 in flight",
          "far-256": "the same, 256 in flight", "partitions-1000": "put, 1,000 partitions, 256 in flight"}
@@ -143,7 +145,7 @@ def main():
     (HERE / "results.svg").write_text(draw(results), "utf-8")
     durable = {x["row"]: x for x in results if x["bench"] == "durable"}
     page = (HERE / "durable.md").read_text("utf-8")
-    page = with_table(page, "rates", RATES, [durable[row] for row in [*DURABLE, "hop", "http"] if row in durable])
+    page = with_table(page, "rates", RATES, [durable[row] for row in [*DURABLE, *MORE_DURABLE] if row in durable])
     page = with_table(page, "overload", OVERLOAD, [x for x in results if x.get("row") == "overload-interval"])
     (HERE / "durable.md").write_text(page, "utf-8")
 

@@ -19,6 +19,10 @@ inline constexpr auto slow_update =
 inline constexpr auto transfer =
   "UPDATE accounts SET cents = cents + (id = :b)::int - (id = :a)::int WHERE id IN (:a, :b) RETURNING cents";
 inline constexpr auto read = "SELECT cents FROM accounts WHERE id = :a";
+/// For 10,000 accounts and four connections. Each has its own accounts, so that they cannot deadlock.
+inline constexpr auto update_64 = "UPDATE accounts SET cents = cents + 1 WHERE id = ANY (ARRAY("
+                                  "SELECT (:a + g * 61) % 2500 * 4 + :client_id + 1 FROM generate_series(1, 64) g"
+                                  ")) RETURNING cents";
 } // namespace sql
 
 struct postgres_plan {

@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <future>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "tests/bench/durable/faults.hpp"
 #include "tests/bench/durable/observer.hpp"
 #include "tests/bench/durable/postgres.hpp"
@@ -31,6 +33,7 @@ struct durable_row {
   load_kind load = load_kind::deposits;
   std::uint64_t actors = 10'000;
   std::size_t in_flight = 256;
+  std::size_t requests_per_statement = 1;
   std::uint32_t partitions = 1;
   double warm_up_seconds = past_expiry_seconds;
   double seconds = 10;
@@ -55,9 +58,15 @@ const std::vector<durable_row>& durable_rows() {
      .load = awaited_transfers,
      .actors = 100,
      .in_flight = 1},
+    {.name = "single-read", .script = sql::read, .load = reads, .actors = 1, .in_flight = 1, .warm_up_seconds = 1},
     {.name = "hop", .measure = measure_hops, .actors = 3, .in_flight = 1, .partitions = 4, .warm_up_seconds = 1},
     {.name = "slow", .script = sql::slow_update, .load = slow_deposits, .actors = 200, .in_flight = 200},
     {.name = "hot", .script = sql::update, .actors = 1},
+    {.name = "batched", .script = sql::update_64, .requests_per_statement = 64, .by_default = false},
+    {.name = "spread-8", .script = sql::update, .partitions = 8, .by_default = false},
+    {.name = "transfers-8", .script = sql::transfer, .load = transfers, .partitions = 8, .by_default = false},
+    {.name = "spread-64", .script = sql::update, .partitions = 64, .by_default = false},
+    {.name = "transfers-64", .script = sql::transfer, .load = transfers, .partitions = 64, .by_default = false},
     {.name = "http", .measure = measure_http, .by_default = false},
     {.name = "split",
      .measure = measure_split,
@@ -272,13 +281,16 @@ double measure_overload(const bench_options& options, const durable_row& row, js
 
 /// Its run is short, because nothing expires in it.
 double add_postgres(const bench_options& options, const durable_row& row, json_line& line) {
+  if (row.requests_per_statement > 1 && options.actors < row.actors)
+    throw std::runtime_error{fmt::format("the row {} needs {} accounts; leave out --actors", row.name, row.actors)};
   std::filesystem::remove_all(options.directory);
   auto got = measure_postgres({.directory = options.directory,
                                .script = row.script,
                                .accounts = options.actors,
                                .prefilled = options.actors <= prepared_accounts_max,
-                               .connections_max = row.in_flight,
+                               .connections_max = row.in_flight / row.requests_per_statement,
                                .seconds = std::min(options.seconds, 10.0)});
+  got.per_second *= static_cast<double>(row.requests_per_statement);
   line.add("postgres_version", got.version)
     .add("postgres_connections", static_cast<double>(got.connections))
     .add("postgres_per_second", got.per_second);
