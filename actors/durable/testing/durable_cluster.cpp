@@ -178,6 +178,9 @@ struct basic_durable_cluster::state {
   cluster_options with_hooks(cluster_options options) {
     options.complete = [this, user_hook = std::move(options.complete)](raft_parts& parts, std::size_t number) {
       starting->complete(parts);
+      // Without a port the routes are only validated, which takes most of a start. Once per release is enough.
+      if (unvalidated_routes.erase(number) == 0 && nodes->config_of(number).http_port == 0)
+        parts.http_routes.clear();
       if (user_hook)
         user_hook(parts, number);
     };
@@ -194,6 +197,7 @@ struct basic_durable_cluster::state {
   const fs::path root = make_directory();
   basic_durable_cluster* nodes = nullptr;
   std::map<std::size_t, durable_release> installed;
+  std::set<std::size_t> unvalidated_routes{1}; ///< Nodes that are the next to start a new release.
   std::unique_ptr<detail::durable_parts> starting;
   std::map<std::size_t, caf::actor_addr> machines; ///< A handle would keep the store open.
   std::map<std::size_t, durable_client> clients;   ///< By node; 0 goes through `client`.
@@ -360,6 +364,7 @@ void basic_durable_cluster::cut_power(node_number number) {
 call_result<done> basic_durable_cluster::try_install(node_number number, durable_release release) {
   auto previous = state_->release_of_node(number);
   state_->installed.insert_or_assign(number, std::move(release));
+  state_->unvalidated_routes.insert(number);
   auto result = is_up(number) ? state_->restart(number) : done{};
   if (!result) {
     state_->installed.insert_or_assign(number, std::move(previous));
