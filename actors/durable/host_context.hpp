@@ -29,6 +29,7 @@ struct host_context {
   millis task_timeout{10'000};              ///< See `worker_context::task_timeout`.
   /// Returns the current limit of the activation cache, which the hosts of a node share.
   std::function<std::size_t()> cache_bytes = [] { return std::size_t{0}; };
+  std::size_t type_due_rows_max = 32'768; ///< Limit on the queued due rows of one actor type. Tests lower it.
 
   /// Returns the result of `reader(actor_rows&)`. Blocks, and throws on a disk error.
   template <class Reader>

@@ -33,6 +33,7 @@ struct type_queues {
   std::string_view name; ///< Empty for all types that this release does not know.
   std::array<run_queue, 4> by_class = {};
   std::chrono::microseconds mean_run_time = {}; ///< A moving average.
+  std::size_t due_rows = 0;                     ///< Sum over its actors.
 
   run_queue& of(run_class kind) {
     return by_class[static_cast<std::size_t>(kind)];

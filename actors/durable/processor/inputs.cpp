@@ -244,7 +244,7 @@ void processor::release(activation& actor, const queued_input& input) {
   if (const auto* effect = std::get_if<effect_result>(input.content.get()))
     effects_.remove(effect->row, effect->id, effect->attempt);
   if (const auto* due = std::get_if<due_row>(input.content.get()))
-    due_row_count_ -= actor.due_rows.erase(due->name);
+    actor.queues->due_rows -= actor.due_rows.erase(due->name);
   actor.input_bytes -= input.size;
   input_bytes_ -= input.size;
 }

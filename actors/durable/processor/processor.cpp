@@ -4,9 +4,12 @@ namespace kommander::durable {
 
 namespace {
 
-/// Limits on due rows in memory. The others wait in the store.
-constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 32'768;
+/// Limits on due rows in memory, beside `host_context::type_due_rows_max`. The others wait in the store.
+constexpr std::size_t actor_due_rows_max = 256;
 constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
+
+/// Pause between the pages of a retry pass that would mostly read rows of a type whose queue is full.
+constexpr millis skipping_pass_pause{100};
 
 } // namespace
 
@@ -95,19 +98,13 @@ void processor::poll_due_rows() {
     scanner_.on_commit(earliest_deadlines::after_resume());
     subscriptions_.reset();
   }
-  std::erase_if(skipped_,
-                [this](const auto& each) { return !each.second && !scanner_.is_retrying(each.first.second); });
-  for (auto& [key, deadline] : skipped_) {
-    const auto* actor = actors_.find_active(key.first);
-    if (deadline && (actor == nullptr || actor->due_rows.empty()) && scanner_.try_rewind(key.second, *deadline))
-      deadline.reset();
-  }
+  rewind_to_skipped_rows();
   auto expiry_load = cleanup_.size_bytes() / queued_expiry_bytes_max,
        check_load = inbox_.pending_checks() / receipt_checks_max;
-  if (due_row_count_ < queued_due_rows_max && expiry_load + check_load < 64) // version 1 put all rows in this queue
-    scanner_.poll(due_queue::timers);
-  if (due_row_count_ < queued_due_rows_max / 2)
-    scanner_.poll(due_queue::effects);
+  auto retry_pause = [this](due_queue queue) { return would_skip_again(queue) ? skipping_pass_pause : millis{0}; };
+  if (expiry_load + check_load < 64) // version 1 put all rows in this queue
+    scanner_.poll(due_queue::timers, retry_pause(due_queue::timers));
+  scanner_.poll(due_queue::effects, retry_pause(due_queue::effects));
   if (outbox_.accepts_retries() && expiry_load < 64)
     scanner_.poll(due_queue::messages);
   if (expiry_load + check_load == 0)
@@ -117,21 +114,70 @@ void processor::poll_due_rows() {
   scanner_.poll_audit();
 }
 
-void processor::on_due(due_queue queue, due_work& work) {
-  for (auto& [name, deadline] : work.for_actors) {
-    auto actor = parse_name(name)->actor;
-    const auto* known = actors_.find_active(actor);
-    if (effects_.contains(name) || (known != nullptr && known->due_rows.contains(name)))
+/// Effects leave half of a type's queue to its timers.
+std::size_t processor::due_rows_limit(due_queue queue) const {
+  return io_.context->type_due_rows_max / (queue == due_queue::effects ? 2 : 1);
+}
+
+void processor::rewind_to_skipped_rows() {
+  std::erase_if(skipped_,
+                [this](const auto& each) { return !each.second && !scanner_.is_retrying(each.first.second); });
+  auto has_space = [this](const durable_id& owner, due_queue queue) {
+    if (owner.name.empty())
+      return actors_.queues_of(owner.type).due_rows <= due_rows_limit(queue) / 2;
+    const auto* actor = actors_.find_active(owner);
+    return actor == nullptr || actor->due_rows.empty();
+  };
+  for (auto& [key, deadline] : skipped_) {
+    const auto& [owner, queue] = key;
+    if (deadline && has_space(owner, queue) && scanner_.try_rewind(queue, *deadline))
+      deadline.reset();
+  }
+}
+
+/// True if a type's queue is full, and nobody waits for the retry pass.
+bool processor::would_skip_again(due_queue queue) const {
+  auto has_full_type = false;
+  for (const auto& [key, deadline] : skipped_) {
+    if (key.second != queue)
       continue;
-    if (auto earlier = skipped_.find({actor, queue}); earlier != skipped_.end() && (earlier->second || !work.is_retry))
+    if (!deadline)
+      return false;
+    has_full_type |= key.first.name.empty();
+  }
+  return has_full_type;
+}
+
+void processor::admit_due_row(due_queue queue, const std::string& name, millis deadline, bool is_retry) {
+  auto actor = parse_name(name)->actor;
+  const auto* known = actors_.find_active(actor);
+  if (effects_.contains(name) || (known != nullptr && known->due_rows.contains(name)))
+    return;
+  auto& queues = actors_.queues_of(actor.type);
+  durable_id whole_type{std::string{queues.name}, {}};
+  for (const auto* owner : {&actor, &whole_type}) {
+    auto earlier = skipped_.find({*owner, queue});
+    if (earlier == skipped_.end())
       continue;
-    if (known != nullptr && known->due_rows.size() >= actor_due_rows_max) {
-      skipped_[{actor, queue}] = deadline;
-      continue;
-    }
-    ++due_row_count_;
+    auto& first = earlier->second;
+    if (first) // the pass may have been rewound for another owner
+      first = std::min(*first, deadline);
+    if (first || !is_retry)
+      return;
+  }
+  if (known != nullptr && known->due_rows.size() >= actor_due_rows_max) {
+    skipped_[{actor, queue}] = deadline;
+  } else if (queues.due_rows >= due_rows_limit(queue)) {
+    skipped_[{whole_type, queue}] = deadline;
+  } else {
+    ++queues.due_rows;
     enqueue(actor, {std::make_shared<actor_input>(due_row{name})}).due_rows.insert(name);
   }
+}
+
+void processor::on_due(due_queue queue, due_work& work) {
+  for (const auto& [name, deadline] : work.for_actors)
+    admit_due_row(queue, name, deadline, work.is_retry);
   for (const auto& each : work.channels)
     outbox_.wake(each);
   for (const auto& each : work.inbox_receipts)

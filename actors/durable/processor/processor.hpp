@@ -68,6 +68,10 @@ private:
   void spill_inherited(inherited_rows rows);
   void finish_startup();
   void poll_due_rows();
+  void rewind_to_skipped_rows();
+  [[nodiscard]] bool would_skip_again(due_queue queue) const;
+  [[nodiscard]] std::size_t due_rows_limit(due_queue queue) const;
+  void admit_due_row(due_queue queue, const std::string& name, millis deadline, bool is_retry);
   void on_due(due_queue queue, due_work& work);
 
   // inputs.cpp
@@ -134,10 +138,9 @@ private:
   std::optional<full_disk> disk_full_; ///< Until a batch that needs space has succeeded.
   std::shared_ptr<const type_suspensions> suspended_types_;
   std::size_t input_bytes_ = 0;
-  std::size_t due_row_count_ = 0;
   std::size_t uncommitted_bytes_ = 0;
-  /// Deadline of the first due row that did not fit into its actor's queue. Later ones are skipped too, to keep their order.
-  /// Unset while a retry pass fetches them.
+  /// Deadline of the first due row that did not fit into the queue of its actor, or of its type if the name is empty.
+  /// Later ones are skipped too, to keep their order. Unset while a retry pass fetches them.
   std::map<std::pair<durable_id, due_queue>, std::optional<millis>> skipped_;
 };
 

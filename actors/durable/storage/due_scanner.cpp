@@ -178,11 +178,13 @@ audit_result audit(const host_context& context) {
 
 } // namespace
 
-void due_scanner::poll(due_queue queue) {
+void due_scanner::poll(due_queue queue, millis retry_pause) {
   auto& state = queues_[static_cast<std::size_t>(queue)];
   auto lag = queue >= due_queue::messages ? bookkeeping_lag : millis{0};
-  if (!state.retry.is_reading && is_retrying(queue))
+  if (!state.retry.is_reading && is_retrying(queue) && io_.is_due(state.retry_read_at + retry_pause)) {
+    state.retry_read_at = io_.now();
     read_next_page(queue, true, state.reached);
+  }
   if (!state.first.is_reading
       && io_.is_due(std::chrono::floor<millis>(state.first.next.deadline) + 2 * lag + millis{1}))
     read_next_page(queue, false, io_.now() - lag);

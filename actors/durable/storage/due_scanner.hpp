@@ -23,8 +23,8 @@ class due_scanner {
 public:
   due_scanner(host_io& io, std::function<void(due_queue, due_work&)> on_due) : io_{io}, on_due_{std::move(on_due)} {}
 
-  /// Reads the queue's next page, if it is due.
-  void poll(due_queue queue);
+  /// Reads the queue's next page, if it is due. The pages of a retry pass start at least `retry_pause` apart.
+  void poll(due_queue queue, millis retry_pause = {});
   void poll_audit();
 
   void on_commit(const earliest_deadlines& added);
@@ -51,6 +51,7 @@ private:
   struct queue_state {
     pass first = {}, retry = {{never}};
     time_span reached = {}; ///< The first pass has reported rows before this deadline, so a retry pass ends here.
+    millis retry_read_at = {};
   };
 
   void read_next_page(due_queue queue, bool is_retry, time_span end);

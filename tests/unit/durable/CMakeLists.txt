@@ -42,6 +42,7 @@ target_include_directories(durable_seeded PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(durable_seeded PRIVATE kommander_flags kommander_store_core spdlog::spdlog xxHash::xxhash PUBLIC kommander)
 kommander_compile_as(durable_seeded cold)
 kommander_compile_together(durable_seeded MOST 20)
-kommander_tests(durable_bugs SOURCES bugs_test.cpp LINK durable_seeded durable_bank kommander)
+kommander_tests(durable_bugs SOURCES bugs_test.cpp LINK durable_seeded durable_bank kommander kommander_allocation)
+target_sources(test-durable_bugs PRIVATE $<TARGET_OBJECTS:test-durable>)
 # Its block of type ids needs the global namespace.
 kommander_tests(durable_handles SOURCES handles_test.cpp permissions_test.cpp LINK kommander SINGLE_FILES REAL_TIME)

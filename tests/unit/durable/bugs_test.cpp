@@ -1,11 +1,16 @@
-/// The runs of bank_run.hpp find each bug of durable.bugs. This program has copies of the host and the store with these bugs.
+/// Tests find each bug of durable.bugs. This program has copies of the host and the store with these bugs, and all suites
+/// of test-durable.
 #define CAF_SUITE durable_bugs
 
 #include "tests/unit/durable/bank_run.hpp"
 
+#include <filesystem>
+
 #include <caf/test/unit_test.hpp>
+#include <spdlog/fmt/fmt.h>
 
 #include "tests/sim/bugs/active_bug.hpp"
+#include "tests/support/shell.hpp"
 #include "tests/unit/durable/run_seeds.hpp"
 
 namespace {
@@ -24,6 +29,30 @@ std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
     }
   }
   return {};
+}
+
+/// Activates the bug that `run_with_bug` passes to its child process.
+const std::string_view inherited_bug = [] {
+  const auto* name = std::getenv("KOMMANDER_BUG");
+  return kommander::sim::active_bug = name != nullptr ? name : "";
+}();
+
+/// Runs one test of test-durable in a child process, and returns true if it passes.
+bool run_with_bug(std::string_view bug, std::string_view suite, std::string_view test) {
+  auto command = fmt::format("KOMMANDER_BUG={} '{}' -n -v 4 -s '{}' -t '{}'", bug,
+                             std::filesystem::read_symlink("/proc/self/exe").string(), suite, test);
+  auto child = kommander::test::run_shell(command);
+  if (!child.says(std::string{test}))
+    CAF_FAIL("the suite " << suite << " has no test \"" << test << '"');
+  return child.status == 0;
+}
+
+/// For sequences that random runs seldom reach.
+void check_found_by(std::string_view bug, std::string_view suite, std::string_view test) {
+  CAF_REQUIRE(inherited_bug.empty());
+  CAF_CHECK(run_with_bug("", suite, test));
+  if (run_with_bug(bug, suite, test))
+    CAF_ERROR("the test \"" << test << "\" passes with the bug " << bug);
 }
 
 } // namespace
@@ -106,6 +135,48 @@ CAF_TEST(the bank finds a timer that has not moved) {
 
 CAF_TEST(a backup finds a message with an earlier time than its cause) {
   CAF_CHECK_NOT_EQUAL(first_complaint("effect-before-its-cause", 100, durable_test::run_bank_backup), "");
+}
+
+CAF_TEST(a backup finds a message that is removed before it is handled) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("removal-before-receipt", 100, durable_test::run_bank_backup), "");
+}
+
+CAF_TEST(tests find staged messages that a split or merge loses or doubles) {
+  check_found_by("fenced-rows-dropped", "durable_staging",
+                 "the source of a split keeps the messages behind its fence for a rollback");
+  check_found_by("staging-limit-ignored", "durable_staging",
+                 "a merge does not revive the messages above the limit of a staging row");
+}
+
+CAF_TEST(tests find staged messages that are overlooked) {
+  check_found_by("idle-partition-keeps-payloads", "durable_staging",
+                 "a message that is acknowledged in time never gets a row of its own");
+  check_found_by("staged-messages-unlimited", "durable_staging", "the outbox limit counts staged messages");
+  check_found_by("purge-misses-staged-messages", "durable_staging",
+                 "a purge waits for the spill of staged and uncommitted messages");
+  check_found_by("spill-during-run-ignored", "durable_staging",
+                 "a message does not overtake one that is spilled while its handler runs");
+}
+
+CAF_TEST(a test finds a full disk that fails a whole batch) {
+  for (const auto* bug : {"full-disk-fails-removals", "growth-joins-removals"})
+    check_found_by(bug, "durable_commits", "a full disk fails only the runs that need space");
+}
+
+CAF_TEST(a test finds a slow type that stops all timers) {
+  check_found_by("full-type-stops-all-timers", "durable_commits",
+                 "the due timers of a slow type delay no other type and keep their order");
+}
+
+CAF_TEST(tests find missing bounds) {
+  check_found_by("endless-local-chain", "durable_local_delivery",
+                 "actors that keep each other busy do not hold a batch open");
+  check_found_by("oversized-batch", "durable_commits",
+                 "large runs that finish together get batches that fit into a payload");
+  check_found_by("receipts-unbounded", "durable_receipts",
+                 "receipts beyond the limit go to their actors and are found after the index has shrunk");
+  check_found_by("small-batch-starves", "durable_commits",
+                 "a small batch waits only briefly for a larger one in flight");
 }
 
 CAF_TEST(the orders find bugs in effects and waits) {

@@ -130,6 +130,21 @@ CAF_TEST(four batches are in flight and later runs share the next one) {
   check_mailed_once();
 }
 
+CAF_TEST(a small batch waits only briefly for a larger one in flight) {
+  queue(batch_of(ann, add{1}));
+  auto larger = proposal_for(batch_of(bob, add{1}));
+  give(batch_of(tally_of(0), add{1}));
+  CAF_CHECK(open.proposals.empty());
+  auto equal = proposal_for(batch_of(tally_of(1), add{1}));
+  CAF_CHECK_EQUAL(content_of(equal).records.size(), 2U);
+  auto lone = give(batch_of(tally_of(2), add{1}));
+  CAF_CHECK(open.proposals.empty());
+  now += 10ms;
+  for (const auto& each : {larger, equal, take_proposal()})
+    finish(each);
+  CAF_CHECK(status_of(lone) == status::success);
+}
+
 CAF_TEST(results that arrive out of order release nothing early) {
   auto batches = propose_mails(3);
   for (const auto& each : batches)
@@ -257,6 +272,31 @@ CAF_TEST(a slow type does not fill the queues of another) {
   run(batch_of(ann, pass{"bob"}, remind{}));
   pass_time(61s);
   CAF_CHECK(sum_of(ann) == 1 && sum_of(bob) == 1);
+}
+
+CAF_TEST(the due timers of a slow type delay no other type and keep their order) {
+  type_due_rows_max = 300; // the first probe fills its own queue, and the others then fill that of the type
+  constexpr std::size_t probes = 3, timers = 400;
+  std::string expected;
+  for (std::size_t i = 0; i < timers; ++i) {
+    auto text = std::to_string(i);
+    expected += (i == 0 ? "" : " ") + text;
+    for (std::size_t j = 0; j < probes; ++j) {
+      auto due = now + 1s + 1ms * (i + j * timers);
+      rows.put({name_of(row_kind::timer, probe_of(j), encode_number(0) + text),
+                encode(timer_row{detail::pack(note{text}), due}), false, due});
+    }
+  }
+  restart();
+  run(batch_of(ann, remind{}));
+  held_type = "probe";
+  pass_time(61s);
+  CAF_CHECK_EQUAL(sum_of(ann), 1);
+  CAF_CHECK_EQUAL(held.size(), 2U); // the third probe's timers have stayed in the store
+  release_held();
+  settle();
+  for (std::size_t j = 0; j < probes; ++j)
+    CAF_CHECK(notes(probe_of(j)) == expected);
 }
 
 // -- the cache and the rules ------------------------------------------------------------------------------------------

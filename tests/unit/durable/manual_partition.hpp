@@ -276,6 +276,7 @@ struct manual_partition {
   std::uint64_t numbers = 0;
   std::size_t entries = 0, replica_reads = 0;
   std::size_t cache_bytes = std::size_t{16} << 20;
+  std::size_t type_due_rows_max = host_context{}.type_due_rows_max;
   std::unique_ptr<processor> host;
   host_output open; ///< Proposals, barriers, calls and effects that the test has not completed.
   std::map<task_id, failure_or<bytes>> responses;
@@ -326,6 +327,7 @@ struct manual_partition {
                          [this] { return steady; },
                          [this] { return uncertainty; }};
     context.cache_bytes = [this] { return cache_bytes; };
+    context.type_due_rows_max = type_due_rows_max;
     host = std::make_unique<processor>(std::move(context));
     host->set_rules_version(rows.applied_version);
   }
