@@ -194,6 +194,11 @@ batch_outcome run_batch(const host_context& context, const batch_job& job) {
   transient_rows stored{context, job, record.version};
   actor_rows rows{stored, job.actor};
   auto outcome = actor_batch{context, rows, job, record}.run();
+  outcome.memory_bytes = outcome.size + (record.state ? record.state->size() : 0);
+  for (const auto& result : outcome.results)
+    if (const auto* batch = std::get_if<request_batch_result>(&result))
+      for (const auto& each : batch->responses)
+        outcome.memory_bytes += each.payload.size();
   outcome.loaded = std::move(loaded);
   return outcome;
 }

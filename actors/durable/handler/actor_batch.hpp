@@ -62,13 +62,14 @@ struct batch_job {
 };
 
 struct batch_outcome {
-  std::vector<input_result> results = {};   ///< One for each handled input, and at least one.
+  std::vector<input_result> results = {};   ///< One for each handled input. Empty if the run was deferred.
   std::optional<cached_record> loaded = {}; ///< The record before the run, unless it was cached.
   std::optional<actor_record> record = {};  ///< Set if it or any other row has changed.
   change_map changes = {};                  ///< Without the record.
   std::vector<receipt> receipts = {};
   std::vector<std::pair<durable_id, local_messages>> local = {}; ///< By receiver. They are also among the changes.
-  std::size_t size = 0; ///< Upper bound on what the run adds to a commit batch, in bytes.
+  std::size_t size = 0;         ///< Upper bound on what the run adds to a commit batch, in bytes.
+  std::size_t memory_bytes = 0; ///< Estimate of what it holds until it is complete, even if it has changed nothing.
   millis duration = {};
   bool needs_read_barrier = false; ///< Results must wait for the commit or, without changes, for a read barrier.
   earliest_deadlines deadlines = {};

@@ -80,7 +80,8 @@ activation& activation_cache::activate(const durable_id& id) {
 void activation_cache::deactivate(activation& actor) {
   require_invariant(actor.is<phase::blocked>() && actor.finished.empty() && !actor.is_dirty,
                     "an idle actor has no uncommitted changes");
-  require_invariant(actor.input_bytes == 0 && actor.due_rows.empty(), "an idle actor holds no queue capacity");
+  require_invariant(actor.input_bytes == 0 && actor.reserved_bytes == 0 && actor.due_rows.empty(),
+                    "an idle actor holds no queue capacity");
   context_.counters->adjust_gauges(actor.id->type, {.active = -1});
   if (!actor.cached || !actor.cached->stored_bytes) {
     actors_.erase(actors_.find(*actor.id));
@@ -92,8 +93,26 @@ void activation_cache::deactivate(activation& actor) {
   idle_bytes_ += size;
 }
 
+void activation_cache::reserve(activation& actor) {
+  require_invariant(actor.reserved_bytes == 0, "a record is charged once");
+  if (!actor.cached || !actor.finished.empty()) // an uncommitted record counts with its run
+    return;
+  auto size = memory_of(actor);
+  if (reserved_bytes_ + size > limit_) {
+    actor.cached.reset();
+    return;
+  }
+  actor.reserved_bytes = size;
+  reserved_bytes_ += size;
+}
+
+void activation_cache::unreserve(activation& actor) {
+  reserved_bytes_ -= std::exchange(actor.reserved_bytes, 0);
+}
+
 void activation_cache::trim() {
-  for (auto limit = context_.cache_bytes(); idle_bytes_ > limit; idle_.pop_front()) {
+  limit_ = context_.cache_bytes();
+  for (; !idle_.empty() && idle_bytes_ + reserved_bytes_ > limit_; idle_.pop_front()) {
     idle_bytes_ -= std::get<phase::idle>(idle_.front()->state).size;
     actors_.erase(actors_.find(*idle_.front()->id));
   }

@@ -1,6 +1,7 @@
 /// The actors that a processor has in memory: those with work, and as many recently used ones as fit into its cache.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <unordered_map>
 
@@ -26,6 +27,8 @@ struct run_queue {
   std::list<activation*> waiting;
   std::size_t running = 0;   ///< Runs on the pool.
   std::size_t in_flight = 0; ///< Those, and the ones that wait for the log.
+  /// Sum of `batch_outcome::memory_bytes` over them. Jobs add to it, because only they learn the size of a state.
+  std::shared_ptr<std::atomic<std::size_t>> memory_bytes = std::make_shared<std::atomic<std::size_t>>(0);
 };
 
 /// Each actor type has its own queues, so that a slow one cannot fill those of the others.
@@ -103,7 +106,8 @@ struct activation {
   std::vector<std::weak_ptr<batch_job>> fenced = {};
   std::set<std::string> due_rows = {}; ///< Names of the `due_row` inputs.
   std::size_t input_bytes = 0;
-  millis started_at = {}; ///< Of the latest run.
+  std::size_t reserved_bytes = 0; ///< What its record takes of the cache while it is queued or running.
+  millis started_at = {};         ///< Of the latest run.
 
   template <class Phase>
   [[nodiscard]] bool is() const noexcept {
@@ -141,6 +145,10 @@ public:
   /// Makes a blocked actor without work idle, or removes it.
   void deactivate(activation& actor);
 
+  /// Charges the record of an actor that waits for a run to the cache, or drops it if it does not fit.
+  void reserve(activation& actor);
+  void unreserve(activation& actor);
+
   /// Evicts the least recently used actors beyond `host_context::cache_bytes`.
   void trim();
 
@@ -160,6 +168,8 @@ private:
   std::unordered_map<durable_id, activation, id_hash> actors_;
   std::list<activation*> idle_; ///< Least recently used first.
   std::size_t idle_bytes_ = 0;
+  std::size_t reserved_bytes_ = 0;
+  std::size_t limit_ = context_.cache_bytes(); ///< As of the last `trim`.
 };
 
 } // namespace kommander::durable

@@ -55,6 +55,9 @@ void processor::join_batch(finished_run& run) {
   auto& outcome = run.outcome;
   if (!open_.runs.empty() && open_.size + outcome.size > commit_bytes_max)
     seal_batch();
+  // An oversized batch has no space for cleanup, which a series of them would otherwise starve.
+  if (outcome.size > commit_bytes_max && cleanup_.can_take())
+    seal_batch();
   if (outcome.record) {
     run.actor.cached->record = *outcome.record;
     run.actor.is_dirty = true;

@@ -95,6 +95,7 @@ private:
   std::shared_ptr<batch_job> make_job(const activation& actor, const input_list& inputs) const;
   finished_run& end_run(activation& actor);
   void on_run_finished(activation& actor, failure_or<batch_outcome>& result);
+  void defer(finished_run& run);
   void requeue(finished_run& run, std::size_t kept = 0);
   void decide(finished_run& run, const failure& verdict);
   void complete(finished_run& run);

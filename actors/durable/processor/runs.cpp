@@ -9,8 +9,11 @@ namespace {
 /// a type has threads, so that neither it nor slow requests can starve them.
 constexpr std::size_t accepted_window = 1024, request_window = 512, request_window_min = 80;
 
-/// Runs of one queue on the pool. It bounds the changes that can appear beyond `uncommitted_bytes_max`.
+/// Runs of one queue on the pool.
 constexpr std::size_t running_max = 256;
+
+/// While the runs of one queue hold this much, further ones are deferred, even if they are on the pool already.
+constexpr std::size_t queue_memory_bytes_max = std::size_t{16} << 20;
 
 constexpr std::size_t run_inputs_max = 1024;
 
@@ -47,6 +50,15 @@ std::uint64_t oldest_pushed_number(const input_list& inputs) {
   return oldest;
 }
 
+/// Implements a job. A deferred run has no results.
+batch_outcome run_unless_full(const host_context& context, const batch_job& job, std::atomic<std::size_t>& memory) {
+  if (memory >= queue_memory_bytes_max)
+    return {};
+  auto outcome = run_batch(context, job);
+  memory += outcome.memory_bytes;
+  return outcome;
+}
+
 void leave_queue(activation& actor) {
   if (const auto* queued = std::get_if<phase::queued>(&actor.state))
     actor.queues->of(queued->kind).waiting.erase(queued->position);
@@ -71,6 +83,7 @@ void processor::schedule(activation& actor) {
   if (actor.is<phase::running>())
     return;
   leave_queue(actor);
+  actors_.unreserve(actor);
   if (!may_run_ahead(actor))
     drop_local_inputs(actor);
   auto kind = most_urgent_class(actor);
@@ -80,6 +93,7 @@ void processor::schedule(activation& actor) {
     return outbox_.staged().spill_all();
   if (!kind)
     return actors_.deactivate(actor);
+  actors_.reserve(actor);
   auto& waiting = actor.queues->of(*kind).waiting;
   actor.state = phase::queued{*kind, waiting.insert(waiting.end(), &actor)};
 }
@@ -89,6 +103,8 @@ void processor::start_runs() {
   auto start = [&](run_class kind, std::size_t window) {
     for (auto& type : types) {
       auto& queue = type.of(kind);
+      if (*queue.memory_bytes >= queue_memory_bytes_max)
+        continue;
       while (!queue.waiting.empty() && queue.in_flight < window && queue.running < running_max)
         start_run(*queue.waiting.front());
     }
@@ -121,10 +137,15 @@ void processor::start_run(activation& actor) {
   run.inputs.splice(run.inputs.end(), source, source.begin(),
                     std::next(source.begin(), static_cast<std::ptrdiff_t>(count)));
   run.job = make_job(actor, run.inputs);
-  auto work = [job = run.job](const host_context& context) { return run_batch(context, *job); };
-  auto on_done = [this, &actor, weak = std::weak_ptr{run.job}](failure_or<batch_outcome>& result) {
+  auto& queue = actor.queues->of(run.kind);
+  auto work = [job = run.job, memory = queue.memory_bytes](const host_context& context) {
+    return run_unless_full(context, *job, *memory);
+  };
+  auto on_done = [this, &actor, &queue, weak = std::weak_ptr{run.job}](failure_or<batch_outcome>& result) {
     if (auto job = weak.lock(); job && !job->is_fenced)
       on_run_finished(actor, result);
+    else if (result)
+      *queue.memory_bytes -= result->memory_bytes;
   };
   io_.submit(pool_for(run), std::move(work), std::move(on_done), actor.queues->name);
   actor.started_at = io_.now();
@@ -168,6 +189,7 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
 finished_run& processor::end_run(activation& actor) {
   auto run = std::get<phase::running>(std::exchange(actor.state, phase::blocked{}));
   --actor.queues->of(run.kind).running;
+  actors_.unreserve(actor);
   return actor.finished.emplace_back(finished_run{actor, run.kind, std::move(run.inputs)});
 }
 
@@ -178,6 +200,8 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
   auto& outcome = run.outcome = std::move(result).value();
   if (run.inputs.empty())
     return decide(run, {status::errored, "the run has been discarded"});
+  if (outcome.results.empty())
+    return defer(run);
   requeue(run, outcome.results.size());
   auto& mean = actor.queues->mean_run_time;
   mean += (std::min(outcome.duration, run_time_max) - mean) / run_time_divisor;
@@ -194,6 +218,17 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
     return decide(run, {status::success, {}});
   }
   schedule(actor);
+}
+
+/// The actor keeps its place ahead of those that have not started, or it could be deferred again and again.
+void processor::defer(finished_run& run) {
+  auto& actor = run.actor;
+  requeue(run);
+  decide(run, {status::errored, "the run has been deferred"});
+  if (auto* queued = std::get_if<phase::queued>(&actor.state)) {
+    auto& waiting = actor.queues->of(queued->kind).waiting;
+    waiting.splice(waiting.begin(), waiting, queued->position);
+  }
 }
 
 /// Returns all but the first `kept` inputs to the front of their queue.
@@ -221,7 +256,9 @@ void processor::decide(finished_run& run, const failure& verdict) {
 void processor::complete(finished_run& run) {
   auto& actor = run.actor;
   auto& outcome = run.outcome;
-  --actor.queues->of(run.kind).in_flight;
+  auto& queue = actor.queues->of(run.kind);
+  --queue.in_flight;
+  *queue.memory_bytes -= outcome.memory_bytes;
   if (run.verdict->code != status::success) {
     finish_spans(outcome, proposal_outcome::not_applied);
     for (const auto& input : run.inputs) {
@@ -229,8 +266,8 @@ void processor::complete(finished_run& run) {
       release(actor, input);
     }
     if (!run.inputs.empty()) // leaves its due rows to the next audit, rather than retrying them at once
-      for (auto queue : due_queues)
-        skipped_.erase({*actor.id, queue});
+      for (auto each : due_queues)
+        skipped_.erase({*actor.id, each});
     return;
   }
   finish_spans(outcome, proposal_outcome::applied);

@@ -49,9 +49,13 @@ bool cleanup_queue::is_due() {
 }
 
 /// The limit is for all batches in flight, so that a backlog of expiries gets a bounded share of the log.
+bool cleanup_queue::can_take() const noexcept {
+  return in_flight_ < items_.size() && bytes_ - waiting_bytes_ < cleanup_bytes_target;
+}
+
 std::size_t cleanup_queue::take(commit_batch& to) {
   auto before = in_flight_;
-  for (; in_flight_ < items_.size() && bytes_ - waiting_bytes_ < cleanup_bytes_target; ++in_flight_) {
+  for (; can_take(); ++in_flight_) {
     const auto& next = items_[in_flight_];
     waiting_bytes_ -= next.size;
     if (const auto* change = std::get_if<cleanup_change>(&next.content))

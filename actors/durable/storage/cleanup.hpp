@@ -31,6 +31,9 @@ public:
   /// True if the changes need a commit batch of their own now.
   bool is_due();
 
+  /// True if `take` would find an item.
+  [[nodiscard]] bool can_take() const noexcept;
+
   /// Adds the next items to a commit batch, and returns their number.
   std::size_t take(commit_batch& to);
   void on_committed(std::size_t count);

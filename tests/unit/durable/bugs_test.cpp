@@ -169,6 +169,11 @@ CAF_TEST(a test finds a slow type that stops all timers) {
 }
 
 CAF_TEST(tests find missing bounds) {
+  check_found_by("cleanup-starves", "durable_staging", "a series of oversized runs does not starve the removals");
+  check_found_by("runs-unbounded", "durable_commits",
+                 "runs with large states are deferred without delaying another type");
+  check_found_by("queued-records-unbounded", "durable_commits",
+                 "actors that wait for a run keep their records only within the cache limit");
   check_found_by("endless-local-chain", "durable_local_delivery",
                  "actors that keep each other busy do not hold a batch open");
   check_found_by("oversized-batch", "durable_commits",
@@ -196,6 +201,12 @@ CAF_TEST(the fence protects against a host that outlives its generation) {
 
 CAF_TEST(discarded batches alone do no harm) {
   kommander::sim::active_bug = "harmless-discard";
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_bank, 6, {}));
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_orders, 3, {}));
+}
+
+CAF_TEST(deferred runs and dropped records do no harm) {
+  kommander::sim::active_bug = "harmless-deferral";
   CAF_CHECK(durable_test::run_seeds(durable_test::run_bank, 6, {}));
   CAF_CHECK(durable_test::run_seeds(durable_test::run_orders, 3, {}));
 }

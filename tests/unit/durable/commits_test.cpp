@@ -340,6 +340,38 @@ CAF_TEST(the cache evicts the least recently used actors beyond its limit) {
   CAF_CHECK(!was_cached(tally_of(1)) && !was_cached(tally_of(2)));
 }
 
+CAF_TEST(actors that wait for a run keep their records only within the cache limit) {
+  cache_bytes = 50'000; // two of these
+  for (std::size_t i = 0; i < 5; ++i)
+    queue(batch_of(tally_of(i), add{1}, fill{.state_bytes = 10'000}));
+  auto first = take_proposal();
+  for (std::size_t i = 0; i < 5; ++i)
+    queue(batch_of(tally_of(i), add{1}));
+  finish(first);
+  auto before = rows.reads;
+  work();
+  CAF_CHECK_EQUAL(rows.reads - before, 3U);
+  for (std::size_t i = 0; i < 5; ++i)
+    CAF_CHECK_EQUAL(sum_of(tally_of(i)), 2);
+}
+
+CAF_TEST(runs with large states are deferred without delaying another type) {
+  constexpr std::size_t actors = 40, fitting = 17;
+  for (std::size_t i = 0; i < actors; ++i)
+    run(batch_of(tally_of(i), add{1}, fill{.state_bytes = 1'000'000}));
+  auto before = handler_runs();
+  for (std::size_t i = 0; i < actors; ++i)
+    tasks.push_back(queue(batch_of(tally_of(i), look{})));
+  work(); // the reads wait for their barrier
+  CAF_CHECK_EQUAL(handler_runs() - before, fitting);
+  auto other = give(batch_of(pia, note{"small"}));
+  finish(take_proposal());
+  CAF_CHECK(status_of(other) == status::success);
+  for (auto each : tasks)
+    CAF_CHECK_EQUAL(sum_in(result_of(each)), 1);
+  CAF_CHECK_EQUAL(handler_runs() - before, actors + 1);
+}
+
 CAF_TEST(entries of earlier rules versions cannot change a record behind the cache) {
   row_change change{name_of(row_kind::record, ann), encode(actor_record{1})};
   auto writes = encode(write_set{change.name, 0, 1, millis::max(), {change}});

@@ -563,6 +563,26 @@ CAF_TEST(large messages are spilled early and keep their order) {
   CAF_CHECK_EQUAL(notes(zoe), durable_test::numbers(1, 12));
 }
 
+CAF_TEST(a series of oversized runs does not starve the removals) {
+  auto start_oversized = [&](std::size_t number) {
+    low.give(
+      low.batch_of(actor_in(low_keys, "tally", number), fill{.state_bytes = 900'000, .response_bytes = 200'000}));
+  };
+  send(amy, zoe, "1");
+  deliver();
+  std::size_t started = 0;
+  while (started < 6) // more than fit into the pipeline
+    start_oversized(started++);
+  CAF_REQUIRE_EQUAL(rows_of(low), "x");
+  while (started < 24) {
+    low.now += 50ms;
+    low.finish(low.open.proposals.at(0));
+    low.open.proposals.erase(low.open.proposals.begin());
+    start_oversized(started++);
+  }
+  CAF_CHECK_EQUAL(rows_of(low), "");
+}
+
 CAF_TEST(new runs wait while the removals are far behind) {
   constexpr std::size_t senders = 44;
   for (std::size_t i = 1; i <= senders; ++i)
