@@ -121,12 +121,14 @@ private:
     return promise;
   }
 
-  /// A node that has just started responds with `no_worker` until it has confirmed its release. That has no effect.
+  /// A node that has just started responds with `no_worker` until it has confirmed its release, and a repair that meets
+  /// a split or merge gets `partition_moved`. Neither has had an effect.
   template <class Request, class Response = response_of<Request>>
   void serve_when_ready(const Request& message, deadline start, result_callback<response_of<Request>> finish) {
     serve(message, start + timeout_, [=, this](failure_or<Response> found) {
-      if (found || found.error().code != status::no_worker
-          || clock().now() >= start + std::min(timeout_ / 2, startup_wait_max))
+      auto code = found ? status::success : found.error().code;
+      auto is_temporary = code == status::no_worker || code == status::partition_moved;
+      if (!is_temporary || clock().now() >= start + std::min(timeout_ / 2, startup_wait_max))
         return finish(std::move(found));
       delayed_send(this, leader_poll_interval, local_task{[=, this] { serve_when_ready(message, start, finish); }});
     });

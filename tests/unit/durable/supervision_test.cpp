@@ -405,6 +405,20 @@ CAF_TEST(messages and timers and effects wait through a suspension and a split a
   CAF_CHECK_EQUAL(findings_of(x), "");
 }
 
+CAF_TEST(a repair that meets a split is retried) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    probe_cluster x{{.seed = seed}};
+    must(x.call<probe>(x.ann, note{"a"}));
+    x.network->set_faults({0, 0, 0, 1ms, 10ms});
+    const change_partitions request = split_partition{x.partition_of<probe>(x.ann)};
+    auto split = x.ask<change_result>(x.node(x.leader_of(system_partition)), request);
+    while (!split->done())
+      for (auto kind : {repair_kind::suspend, repair_kind::resume})
+        must(x.repair({{"probe", x.ann}, kind}));
+    CAF_CHECK(split->value && split->value->code == status::success);
+  }
+}
+
 CAF_TEST(a bug has its own status and a finding and is marked for the sender) {
   probe_cluster x;
   x.buggy = {"bug"};
