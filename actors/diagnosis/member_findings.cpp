@@ -141,7 +141,7 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
     out.add(overloaded, node,
             fmt::format("{} gets more requests than it can serve, and has been rejecting the rest for {} s.", name,
                         status.overloaded_for / std::chrono::seconds{1}),
-            "Send fewer requests at a time, or add partitions and nodes. The metrics show whether the disk or the "
+            "Send fewer requests at a time, or add nodes. The metrics show whether the disk or the "
             "state machine is slow.");
   auto left = status.certificate_seconds_left;
   if (status.certificate_seconds > 0 && left <= status.certificate_seconds / 5) {

@@ -34,10 +34,11 @@ constexpr metric_info metrics[] = {
   {"kommander_state_bytes", "gauge", "State size by `partition`, if the state machine reports it."},
   {"kommander_proposals_total", "counter",
    "Entries proposed to partitions led by this node, by `outcome`: applied, rejected (by the state machine), "
-   "not_applied or unknown. Many not_applied entries indicate full queues or invalid arguments."},
+   "not_applied or unknown. Many not_applied entries indicate full queues or invalid arguments. Requests to "
+   "durable actors share entries."},
   {"kommander_overload_rejections_total", "counter",
    "Requests shed under overload, `by` this node or an in-process client. If rising, reduce concurrency, or add "
-   "partitions and nodes."},
+   "nodes."},
   {"kommander_failed_forwards_total", "counter",
    "Forwarded requests that failed without a response from a leader. If rising, look for leaderless partitions."},
   {"kommander_commit_seconds", "histogram",
@@ -85,7 +86,7 @@ constexpr metric_info metrics[] = {
    "no writes: a majority of their replicas is down or unreachable."},
   {"kommander_queue_entries", "gauge",
    "Entries queued on this node, by `queue`: proposals or wal. If high, the disk or a majority is too slow; add "
-   "partitions or throttle the clients."},
+   "nodes or throttle the clients."},
   {"kommander_queue_bytes", "gauge", "Bytes queued on this node, by `queue`: proposals or wal."},
   {"kommander_follower_lag_entries", "gauge",
    "Maximum follower lag in entries across the partitions led by this node, by `peer`. If high, check that follower's "

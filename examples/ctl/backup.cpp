@@ -371,6 +371,9 @@ std::vector<replica_digest> digests_of(session& cluster, const options& opts, pa
         return replica_digest{name, {0, error.message, {}, 0, 0}};
       }
     }));
+  // If the writes stop before that index, the replicas wait for it until their timeout.
+  if (!pending.empty() && pending.front().wait_for(std::chrono::seconds{5}) == std::future_status::timeout)
+    std::cerr << "partition " << to_string(id) << ": waiting for the digests at entry " << at << std::endl;
   std::vector<replica_digest> found;
   for (auto& each : pending)
     found.push_back(each.get());

@@ -218,7 +218,12 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) {
   auto size = rows_.size_since_savepoint() + extra_bytes;
   if (traced_outputs_ != 0) // a handler must not fail only because it is traced
     size -= std::min(size, traced_outputs_ * encode(trace_).size());
-  throw_if_error(check_size("the sum of its rows, messages, timers and effects", size, durable_outcome_bytes_max));
+  if (size <= durable_outcome_bytes_max)
+    return;
+  throw usage_error{{status::payload_too_large,
+                     fmt::format("the sum of its rows, messages, timers and effects has reached {} bytes, but the "
+                                 "maximum is {}; do a part of the work, and send the actor a message to continue",
+                                 size, durable_outcome_bytes_max)}};
 }
 
 trace_context handler_invoker::pass_trace() {

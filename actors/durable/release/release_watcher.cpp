@@ -263,10 +263,11 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
   auto stored = metadata_copy{release.saved}.values[catalog_key];
   if (auto current = parse_catalog(stored); current && stored.version > release.replaces)
     if (auto next = accept(*current, release.own); !next)
-      return conflict_with(stored, next.error().message
-                                     + ". Start the previous release meanwhile. Only if --replace-schema was used "
-                                       "while this node was down, delete "
-                                     + copy_path(directory));
+      return conflict_with(stored,
+                           next.error().message
+                             + ". Meanwhile, start the release that last ran here. Only if --replace-schema was used "
+                               "while this node was down, delete "
+                             + copy_path(directory));
   return release;
 }
 
