@@ -67,6 +67,9 @@ void overload_gate::dropped(std::uint64_t flow) {
 
 /// Only a new request ends a period, so that the period includes all responses from its last batch.
 void overload_gate::advance(time_point now) {
+  // A gap without any request does not end an overload: the queue's owner may have been paused, and its mailbox be full.
+  if (limit_ != 0 && now - current_.begin >= gate_release_time + allowed_wait())
+    rejected_at_ = now;
   if (limit_ != 0
       && now - rejected_at_ >= gate_release_time + 2 * allowed_wait()) // rejections may come only once a round
     limit_ = peak_ = growth_periods_ = 0;

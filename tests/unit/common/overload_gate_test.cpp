@@ -161,6 +161,18 @@ CAF_TEST(throughput recovers when the latency rises during overload) {
   CAF_CHECK(x.open_loop(2, 10s).served >= 19'000);
 }
 
+CAF_TEST(an overload continues after a pause of the process) {
+  gated_queue x{.size_max = 65'536};
+  x.open_loop(2, 15s);
+  x.now += 3s;
+  for (auto i = 0; i < 12'000; ++i) // these have accumulated meanwhile
+    x.offer();
+  CAF_CHECK_LESS(x.waiting.size(), 1000u);
+  x.open_loop(0.5, 4s);
+  for (auto i = 0; i < 1000; ++i)
+    CAF_REQUIRE(x.offer());
+}
+
 CAF_TEST(the counter reports how long rejections have lasted) {
   detail::overload_counter x;
   time_point now{1s};
