@@ -449,6 +449,32 @@ comparison compare_replicas(session& cluster, const options& opts, partition_id 
   return {"partition " + to_string(id) + " was not compared: it has no leader, or too many writes", false, false};
 }
 
+/// Returns no hosts if the partition has been removed.
+std::vector<member_info> current_hosts(session& cluster, partition_id id) {
+  auto map = cluster.read(get_partition_map{});
+  auto found = std::ranges::find(map.partitions, id, &partition_info::id);
+  if (found == map.partitions.end() || found->state == partition_state::removed)
+    return {};
+  auto hosts = cluster.members().roster.members;
+  std::erase_if(hosts, [&](const member_info& x) { return !found->placement.hosts(x.id); });
+  return hosts;
+}
+
+/// Replicas keep moving during a check, and one that has left is not missing.
+comparison compare_moving_replicas(session& cluster, const options& opts, partition_id id,
+                                   std::vector<member_info> hosts) {
+  constexpr int moves_max = 3;
+  for (auto moves = 0;; ++moves) {
+    auto found = compare_replicas(cluster, opts, id, hosts);
+    if (found.is_compared || found.differs || moves == moves_max)
+      return found;
+    auto current = current_hosts(cluster, id);
+    if (current.empty() || std::ranges::equal(current, hosts, {}, &member_info::id, &member_info::id))
+      return found;
+    hosts = std::move(current);
+  }
+}
+
 } // namespace
 
 void compare_cluster(const options& opts) {
@@ -465,7 +491,7 @@ void compare_cluster(const options& opts) {
       continue;
     auto hosts = roster.members;
     std::erase_if(hosts, [&](const member_info& x) { return !partition.placement.hosts(x.id); });
-    auto found = compare_replicas(cluster, opts, partition.id, hosts);
+    auto found = compare_moving_replicas(cluster, opts, partition.id, std::move(hosts));
     differs = differs || found.differs;
     is_complete = is_complete && found.is_compared;
     lines.push_back(value::object({{"partition", partition.id.value()},
