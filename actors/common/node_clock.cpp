@@ -1,6 +1,7 @@
 #include "actors/common/node_clock.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include <spdlog/fmt/fmt.h>
@@ -48,8 +49,13 @@ std::chrono::nanoseconds after_elapsed(std::chrono::nanoseconds time, time_span 
 
 } // namespace
 
+/// The two clocks check each other, so they must not fail together. `steady_clock` would: a time daemon changes its rate
+/// along with that of the wall clock, chrony by up to 8.3 % (`maxslewrate` in chrony.conf(5)).
 clock_readings read_system_clocks(time_point) {
-  return {local_time(std::chrono::steady_clock::now()).time_since_epoch(), time_span{wall_microseconds()}};
+  timespec raw{};
+  ::clock_gettime(CLOCK_MONOTONIC_RAW, &raw);
+  auto monotonic = std::chrono::seconds{raw.tv_sec} + std::chrono::nanoseconds{raw.tv_nsec};
+  return {std::chrono::floor<time_span>(monotonic), time_span{wall_microseconds()}};
 }
 
 // -- elapsed time -----------------------------------------------------------------------------------------------------
@@ -246,6 +252,7 @@ bool node_clock::slew(const clock_poll& poll, time_point now) {
     slowed_by_ = {};
   is_disputed_ = is_disputed_ && lag().count() > 0;
   measure_rate();
+  // The first poll has no expectation, so a second one soon follows and measures the rate.
   return std::chrono::abs(earliest_ - expected) > correction_max + poll.round_trip || rate_ * fast_clock_rate < 1;
 }
 
@@ -257,8 +264,8 @@ void node_clock::confirm_monotonic_clock(nanoseconds correction) {
       after_elapsed(corrected_time_, std::min(unconfirmed, std::chrono::floor<time_span>(correction)), 1);
 }
 
-/// Both local clocks come from one oscillator, so they cannot reveal that it is too fast. This takes the longest time that
-/// may have passed for the majority, so that network delays never slow the clock.
+/// Without a time daemon, both local clocks follow one oscillator, and cannot reveal that it is too fast. This takes the
+/// longest time that may have passed for the majority, so that network delays never slow the clock.
 void node_clock::measure_rate() {
   if (rate_sample_) {
     std::chrono::duration<double> local = confirmed_time_ - rate_sample_->local;

@@ -110,7 +110,7 @@ public:
   [[nodiscard]] bool needs_poll() const;
 
   /// Steers the clock towards the majority. It never jumps past all other log clocks, because a bad time server can step
-  /// all wall clocks at once. Returns true if the clock has drifted enough that the next poll should come soon.
+  /// all wall clocks at once. Returns true if the next poll should come soon, to measure or correct a drift.
   bool slew(const clock_poll& poll, time_point now);
 
 private:

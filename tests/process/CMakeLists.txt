@@ -29,6 +29,7 @@ if(NOT KOMMANDER_SANITIZE) # the sanitizers intercept the same functions
   target_compile_options(machine_preload PRIVATE -U_FORTIFY_SOURCE) # it would define gethostname
   target_compile_definitions(process_harness PRIVATE KOMMANDER_MACHINE_PRELOAD="$<TARGET_FILE:machine_preload>")
   add_dependencies(process_harness machine_preload)
+  set(tests_with_preload slew_test.cpp)
 endif()
 
 kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
@@ -38,7 +39,7 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 linearizability_test.cpp store_history_test.cpp io_faults_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp erasure_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
-                store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp
+                store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp ${tests_with_preload}
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL SQLite::SQLite3 CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)

@@ -194,6 +194,8 @@ void cluster::start(std::size_t node) {
   auto name_space = options_.net != nullptr ? options_.net->name_space(node).number() : -1;
   kommander::test::child_options options{command_line(node), file_of(node, "output"), false, name_space};
   simulate_machine(static_cast<int>(node) + 1, options);
+  if (options_.slewed_node == node)
+    options.environment.emplace_back("KOMMANDER_TEST_SLEW=1");
   nodes_[node].process = child{options};
 }
 

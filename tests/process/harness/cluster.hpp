@@ -39,6 +39,7 @@ struct cluster_options {
   /// Program of the nodes, with the options of `application_config`. Only `nodes`, `partitions`, the times, `cluster_id`,
   /// `net`, `serves_http` and `arguments` apply to it. Empty: kommander-server.
   std::string application = {};
+  std::optional<std::size_t> slewed_node = {}; ///< Its time daemon makes its clocks run faster by a quarter.
 };
 
 /// Node 0 is called "n1", node 1 "n2", and so on. The logs are on disk, with sync.

@@ -1,5 +1,6 @@
 // Preloaded into each node, so that it sees a machine of its own: a monotonic clock with its own rate, a host name and a
-// number of cores. KOMMANDER_TEST_MACHINE is the number of the machine, from 1.
+// number of cores. KOMMANDER_TEST_MACHINE is the number of the machine, from 1. With KOMMANDER_TEST_SLEW, its time daemon
+// also speeds up the wall clock by a quarter.
 #include <dlfcn.h>
 #include <pthread.h>
 #include <sys/sysinfo.h>
@@ -25,16 +26,24 @@ int real_clock_gettime(clockid_t clock, timespec* time) {
   return real(clock, time);
 }
 
-std::int64_t real_nanoseconds() {
+std::int64_t real_nanoseconds(clockid_t clock) {
   timespec time{};
-  real_clock_gettime(CLOCK_MONOTONIC, &time);
+  real_clock_gettime(clock, &time);
   return time.tv_sec * nanoseconds_per_second + time.tv_nsec;
 }
 
-/// Returns what the clock has gained by `now`: 50 ppm for each machine number.
-std::int64_t drift_at(std::int64_t now) {
-  static const auto start = now;
-  return (now - start) * machine_number() / 20'000;
+/// Returns what `clock` has gained since the process first read a clock.
+std::int64_t gain_of(clockid_t clock) {
+  static const auto start = real_nanoseconds(CLOCK_MONOTONIC);
+  static const bool is_slewed = std::getenv("KOMMANDER_TEST_SLEW") != nullptr;
+  auto elapsed = real_nanoseconds(CLOCK_MONOTONIC) - start;
+  auto drift = elapsed * machine_number() / 20'000; // 50 ppm for each machine number
+  auto slew = is_slewed ? elapsed / 4 : 0;
+  switch (clock) {
+    case CLOCK_REALTIME: return slew;
+    case CLOCK_MONOTONIC: return drift + slew; // see clock_gettime(2)
+    default: return drift;
+  }
 }
 
 timespec timespec_of(std::int64_t nanoseconds) {
@@ -44,10 +53,10 @@ timespec timespec_of(std::int64_t nanoseconds) {
 } // namespace
 
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
-  if (clock != CLOCK_MONOTONIC)
+  if (clock != CLOCK_MONOTONIC && clock != CLOCK_MONOTONIC_RAW && clock != CLOCK_REALTIME)
     return real_clock_gettime(clock, time);
-  auto now = real_nanoseconds();
-  *time = timespec_of(now + drift_at(now));
+  auto gain = gain_of(clock);
+  *time = timespec_of(real_nanoseconds(clock) + gain);
   return 0;
 }
 
@@ -58,7 +67,7 @@ extern "C" int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t
   static auto* real = reinterpret_cast<signature*>(::dlsym(RTLD_NEXT, "pthread_cond_clockwait"));
   auto end = *deadline;
   if (clock == CLOCK_MONOTONIC && end.tv_sec > 0)
-    end = timespec_of(end.tv_sec * nanoseconds_per_second + end.tv_nsec - drift_at(real_nanoseconds()));
+    end = timespec_of(end.tv_sec * nanoseconds_per_second + end.tv_nsec - gain_of(clock));
   return real(condition, mutex, clock, &end);
 }
 

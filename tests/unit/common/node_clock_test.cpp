@@ -147,6 +147,15 @@ CAF_TEST(a machine whose clocks both run fast gains time only until a poll measu
   CAF_CHECK(std::chrono::abs(x.lead()) < 20ms);
 }
 
+CAF_TEST(an oscillator that is fast from the start gains less than the tolerance) {
+  for (auto rate : {1.005, 1.01, 1.03}) {
+    three_machines x;
+    x.machines[0] = {.monotonic_rate = rate, .wall_rate = rate};
+    x.run_for(10min);
+    CAF_CHECK(x.lead_max < node_clock::tolerance);
+  }
+}
+
 CAF_TEST(after a gain the clock runs slower until the wall clocks catch up) {
   three_machines x;
   x.clocks[1].advance(today + 60'000, x.now);
