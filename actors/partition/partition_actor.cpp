@@ -469,6 +469,10 @@ private:
     replica_.schedule_flush(); // entries may wait, and the node must learn that a halt has ended
   }
 
+  void continue_exports_after(time_span delay) {
+    delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), resume_snapshots{});
+  }
+
   // -- quiescence -------------------------------------------------------------------------------------------------
 
   /// A failed partition still needs ticks while it prompts its peers to elect a new leader.
@@ -608,7 +612,7 @@ private:
   machine_driver machine_{replica_, *this, parts_};
   pending_replies replies_{replica_, machine_, parts_};
   read_service reads_{replica_, machine_, replies_};
-  range_mover moves_{replica_, machine_, replies_};
+  range_mover moves_{replica_, machine_, replies_, [this](time_span delay) { continue_exports_after(delay); }};
   proposal_admission proposals_{
     replica_, machine_, replies_,
     moves_,   parts_,   [this](std::chrono::milliseconds wait) { delayed_send(this, wait, flush_output{}); }};
@@ -621,10 +625,9 @@ private:
   machine_recovery recovery_{replica_, *this, machine_, compactor_, parts_};
   copy_service copies_{replica_, machine_, exports_, parts_.reader};
   commit_queue commit_queue_{replica_, machine_, compactor_.plan, exports_, copies_};
-  snapshot_transfer snapshots_{
-    replica_, *this, machine_, compactor_, copies_, exports_, monitor_, parts_, [this](time_span delay) {
-      delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), resume_snapshots{});
-    }};
+  snapshot_transfer snapshots_{replica_,   *this,   machine_,
+                               compactor_, copies_, exports_,
+                               monitor_,   parts_,  [this](time_span delay) { continue_exports_after(delay); }};
   feed_service feeds_{replica_, machine_, compactor_, parts_.reader, *parts_.active, [this](time_span delay) {
                         delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), feed_timer{});
                       }};

@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "actors/caf/blocking_pool.hpp"
+#include "actors/common/times.hpp"
 #include "actors/store/partition_store.hpp"
 #include "actors/store/sync_pacer.hpp"
 
@@ -30,6 +31,11 @@ constexpr std::size_t queries_per_job_max = 32;
 
 /// Backoff bounds for resuming after a full disk.
 constexpr time_span resume_backoff_min = std::chrono::milliseconds{100}, resume_backoff_max = std::chrono::seconds{2};
+
+/// A sweep pauses for this multiple of the time that its last step took. Every replica sweeps after a split, and would
+/// otherwise keep a core busy.
+constexpr int sweep_pause_factor = 3;
+constexpr time_span sweep_pause_max = std::chrono::seconds{1};
 
 std::runtime_error not_rebuilt(partition_id id) {
   return std::runtime_error{"the store of this node has not rebuilt partition " + to_string(id)
@@ -80,14 +86,18 @@ struct task {
   std::function<void(const caf::error&)> reply = {}; ///< Empty: the message has no response.
   caf::strong_actor_ptr sender = {};                 ///< Only with `reply`.
   bool is_query = false;
+  bool is_sweep = false;
 };
+
+enum class sweep_phase : std::uint8_t { none, queued, paused };
 
 /// One partition's messages, in order. The first few may be running.
 struct partition_queue {
   std::shared_ptr<partition_store> rows;
   std::deque<task> tasks;
   bool is_active = false; ///< Running, or waiting for a thread or for disk space.
-  bool has_sweep = false; ///< One of the tasks is a sweep.
+  time_point started_at;  ///< Of the latest job.
+  sweep_phase sweep = sweep_phase::none;
   caf::error space_error; ///< Why the first task is waiting for space.
 };
 
@@ -225,7 +235,8 @@ private:
 
   /// A job has one task, or several queries. The rest stay here, because a full disk may hold them back.
   void start(partition_id id) {
-    const auto& queue = queues_.at(id);
+    auto& queue = queues_.at(id);
+    queue.started_at = local_time(clock().now());
     std::vector<std::shared_ptr<partition_work>> items;
     for (const auto& each : queue.tasks) {
       if (!items.empty() && (!each.is_query || !queue.tasks.front().is_query || items.size() == queries_per_job_max))
@@ -261,12 +272,37 @@ private:
       has_failed = static_cast<bool>(outcome.error);
       if (next.reply)
         next.reply(outcome.error);
+      if (next.is_sweep)
+        end_sweep_step(id, has_failed);
     }
     // After a failure, only the next message continues the sweep. A broken disk would otherwise keep a thread busy.
-    queue.has_sweep = queue.has_sweep && std::ranges::any_of(queue.tasks, [](const task& x) { return !x.reply; });
-    if (queue.rows->needs_sweep() && !has_failed && !std::exchange(queue.has_sweep, true))
-      queue.tasks.push_back({make_work([](partition_store& rows) { rows.sweep(); })});
+    if (queue.rows->needs_sweep() && !has_failed && queue.sweep == sweep_phase::none)
+      queue_sweep_step(queue);
     proceed(id);
+  }
+
+  static void queue_sweep_step(partition_queue& queue) {
+    queue.sweep = sweep_phase::queued;
+    queue.tasks.push_back({.work = make_work([](partition_store& rows) { rows.sweep(); }), .is_sweep = true});
+  }
+
+  void end_sweep_step(partition_id id, bool has_failed) {
+    auto& queue = queues_.at(id);
+    queue.sweep = sweep_phase::none;
+    auto pause = std::min(sweep_pause_factor * (local_time(clock().now()) - queue.started_at), sweep_pause_max);
+    if (has_failed || !queue.rows->needs_sweep() || pause == time_span{})
+      return;
+    queue.sweep = sweep_phase::paused;
+    send(timer_relay_, schedule_wakeup{pause, {.kind = maintenance_task::sweep, .partition = id}});
+  }
+
+  void resume_sweep(partition_id id) {
+    auto queue = queues_.find(id);
+    if (queue == queues_.end() || queue->second.sweep != sweep_phase::paused)
+      return;
+    queue_sweep_step(queue->second);
+    if (!queue->second.is_active)
+      proceed(id);
   }
 
   void proceed(partition_id id) {
@@ -288,6 +324,8 @@ private:
       replace_database();
     } else if (due.kind == maintenance_task::remove_failed_files) {
       run_maintenance(&database::remove_failed_files, [](bool) {}); // after an error, the next start tries again
+    } else if (due.kind == maintenance_task::sweep) {
+      resume_sweep(due.partition);
     } else if (sync_timer_delay_ && due.at == sync_timer_id_) {
       on_sync_timer();
     }

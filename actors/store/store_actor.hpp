@@ -6,13 +6,14 @@
 
 namespace kommander::row_storage {
 
-/// Store-wide work that belongs to no partition.
-enum class maintenance_task : std::uint8_t { sync, scrub, replace_database, remove_failed_files };
+/// Work that the store starts by itself.
+enum class maintenance_task : std::uint8_t { sync, scrub, replace_database, remove_failed_files, sweep };
 
 /// Timer message.
 struct wakeup {
   time_span at = {};                              ///< Identifies the timer.
   maintenance_task kind = maintenance_task::sync; ///< Only for the state machine.
+  partition_id partition = {};                    ///< Only for a sweep.
 };
 
 using store_actor =

@@ -32,12 +32,23 @@ bool export_core::is_superseded_by(const range_export& request) const noexcept {
          && std::pair{request.what.operation, request.attempt} > std::pair{move_.operation, attempt_};
 }
 
+/// The pause ends well before writes would be throttled. Nor does it delay the fence, for which changes would pile up.
+time_span export_core::remaining_pause(time_point now) noexcept {
+  auto has_writes = bytes_since_request_ > 0;
+  if (!part_ || part_->wants_fence || !has_writes || write_lead_bytes_ > write_lead_bytes_max_ / 2)
+    return {};
+  if (!paused_until_)
+    paused_until_ = now + std::min(pause_factor * (now - requested_at_), pause_max);
+  return std::max(*paused_until_ - now, time_span{});
+}
+
 const bytes& export_core::begin_part(bool fenced, time_point now) {
   if (auto before = std::exchange(part_, std::nullopt))
     request_cursor_ = std::move(before->cursor);
   ++parts_started_;
   is_fenced_ = fenced;
   requested_at_ = now;
+  paused_until_.reset();
   bytes_since_request_ = 0;
   return machine_cursor_;
 }

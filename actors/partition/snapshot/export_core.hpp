@@ -4,7 +4,8 @@
 /// therefore identifies the term, the export and the part, and a retried request gets the same part again.
 ///
 /// The state machine receives entries for the moving keys only as fast as it exports them. This makes the copy converge
-/// and leaves little work for the time under the fence.
+/// and leaves little work for the time under the fence. While the copy is ahead of the writes, it pauses between parts
+/// instead, because it would otherwise take most of the time of every replica.
 #pragma once
 
 #include <chrono>
@@ -20,6 +21,10 @@ class export_core {
 public:
   /// Maximum delay for one apply batch.
   static constexpr time_span hold_max = std::chrono::milliseconds{200};
+
+  /// Beside writes, the copy pauses for this multiple of the time that its last part took, up to `pause_max`.
+  static constexpr int pause_factor = 3;
+  static constexpr time_span pause_max = std::chrono::milliseconds{200};
 
   /// Throttling stops when no request has arrived for this long.
   static constexpr time_span idle_max = std::chrono::milliseconds{400};
@@ -43,6 +48,9 @@ public:
 
   /// True if the request begins an export that replaces this one.
   [[nodiscard]] bool is_superseded_by(const range_export& request) const noexcept;
+
+  /// Call while the request for the next unfenced part waits. Returns how much longer it should, or 0.
+  [[nodiscard]] time_span remaining_pause(time_point now) noexcept;
 
   /// Starts the next part and returns its cursor. `fenced`: all entries before the fence have been applied.
   const bytes& begin_part(bool fenced, time_point now);
@@ -88,6 +96,7 @@ private:
   std::uint64_t write_lead_bytes_ = 0;    ///< How far writes have outrun the copy.
   std::uint64_t bytes_since_request_ = 0; ///< Entry bytes since the last request.
   time_point requested_at_{};
+  std::optional<time_point> paused_until_;
   std::optional<time_point> throttled_since_;
 };
 

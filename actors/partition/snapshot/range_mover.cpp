@@ -220,13 +220,27 @@ bool range_mover::serve(const waiting_export& next) {
     export_.emplace(next.request, replica_.core().current_term(), last_session_, machine_.state_bytes);
   }
   switch (export_ && !error ? export_->classify(next.request) : export_core::action::lost) {
-    case export_core::action::next: request_range(next); return false;
+    case export_core::action::next:
+      if (next.is_fenced || !pause_export())
+        request_range(next);
+      return false;
     case export_core::action::wait: return false;
     case export_core::action::again: next.reply_to(export_->part()); break;
     case export_core::action::lost:
       replica_.reject(next.reply_to, error.value_or(operation_result{status::errored,
                                                                      "this node has no such export; begin a new one"}));
   }
+  return true;
+}
+
+/// Returns true if the next part must wait. A timer then ends the pause.
+bool range_mover::pause_export() {
+  auto now = replica_.now();
+  auto pause = export_->remaining_pause(now);
+  if (pause == time_span{})
+    return false;
+  if (std::exchange(timer_at_, now + pause) != now + pause)
+    set_timer_(pause);
   return true;
 }
 

@@ -3,6 +3,7 @@
 /// position. In partition 0, the steps are map commands.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "actors/partition/pending_replies.hpp"
@@ -12,10 +13,13 @@ namespace kommander {
 
 class range_mover {
 public:
-  range_mover(local_replica& replica, machine_driver& machine, pending_replies& callers)
+  /// `set_timer` must arrange for `continue_exports` to be called after the given delay.
+  range_mover(local_replica& replica, machine_driver& machine, pending_replies& callers,
+              std::function<void(time_span)> set_timer)
     : replica_{replica},
       machine_{machine},
-      replies_{callers} {}
+      replies_{callers},
+      set_timer_{std::move(set_timer)} {}
 
   void handle(const control_proposal& request, responder<control_result> reply_to);
   void handle(const range_export& request, responder<range_part> reply_to);
@@ -85,6 +89,7 @@ private:
   [[nodiscard]] std::optional<operation_result> check_export(const range_export& request) const;
   [[nodiscard]] bool serve(const waiting_export& next);
   [[nodiscard]] range_part library_part(const moving_state& what) const;
+  [[nodiscard]] bool pause_export();
   void request_range(const waiting_export& next);
   void on_exported(const moving_state& what, const state_chunk& chunk);
   [[nodiscard]] std::optional<range_part> check_part_size(const range_part& part) const;
@@ -94,6 +99,8 @@ private:
   local_replica& replica_;
   machine_driver& machine_;
   pending_replies& replies_;
+  std::function<void(time_span)> set_timer_;
+  time_point timer_at_{};
   std::optional<pending_ownership> pending_ownership_;
   rejected_part rejected_import_; ///< Valid while the state machine is halted on it.
   std::vector<waiting_export> waiting_exports_;

@@ -99,6 +99,35 @@ CAF_TEST(writes to moving keys wait until the copy has made up for them) {
   CAF_CHECK(!x.should_wait(start));
 }
 
+CAF_TEST(beside writes the copy pauses in proportion to its last part) {
+  export_core x{request_for(), term, 1, 0};
+  CAF_CHECK(x.remaining_pause(start) == 0ms);
+  take_part(x);
+  CAF_CHECK(x.remaining_pause(start + 10ms) == 0ms); // no writes
+  write(x, 10, 999);
+  CAF_CHECK(x.remaining_pause(start + 10ms) == 0ms); // none to the moving keys
+  write(x, 10);
+  CAF_CHECK(x.remaining_pause(start + 10ms) == 30ms);
+  CAF_CHECK(x.remaining_pause(start + 35ms) == 5ms);
+  CAF_CHECK(x.remaining_pause(start + 40ms) == 0ms);
+  take_part(x, false, false, start + 40ms);
+  write(x, 10);
+  CAF_CHECK(x.remaining_pause(start + 1h) == export_core::pause_max);
+}
+
+CAF_TEST(a pause throttles no write and delays no fence) {
+  export_core x{request_for(), term, 1, 0};
+  take_part(x);
+  write(x, 100);
+  CAF_CHECK(x.remaining_pause(start + 10ms) > 0ms);
+  write(x, 10);
+  CAF_CHECK(x.remaining_pause(start + 10ms) == 0ms);
+  CAF_CHECK(!x.should_wait(start + 10ms));
+  CAF_CHECK(take_part(x, true).wants_fence);
+  write(x, 10);
+  CAF_CHECK(x.remaining_pause(start + 10ms) == 0ms);
+}
+
 CAF_TEST(each wait is short and none follows a silent copy) {
   export_core x{request_for(), term, 1, 0};
   take_part(x);

@@ -38,7 +38,7 @@ struct replying_replica : lone_replica {
   }
 
   pending_replies callers{replica, machine, parts};
-  range_mover moves{replica, machine, callers};
+  range_mover moves{replica, machine, callers, [](time_span) {}};
 };
 
 } // namespace kommander::test

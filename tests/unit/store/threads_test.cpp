@@ -191,6 +191,25 @@ CAF_TEST(a blocked export and a blocked import delay only their own partitions) 
   CAF_CHECK(exported.get().value().last && imported.get().value().ok);
 }
 
+CAF_TEST(a sweep continues after each of its pauses) {
+  threaded_store x;
+  CAF_REQUIRE(x.start().ok());
+  script many;
+  for (auto i = 0; i < 2000; ++i)
+    many.push_back(put(std::to_string(i), "", 1s));
+  CAF_REQUIRE(x.ask<applied>(apply_entries{one, {entry_of(1, 100, many)}}).ok());
+  moving_state upper{operation_id{1}, one, two, true, {100, key_hash_max}};
+  CAF_REQUIRE(x.ask<applied>(drop_range{upper, one, log_index{2}}).ok());
+  caf::scoped_actor self{x.system};
+  CAF_CHECK(test::eventually([&] {
+    auto has_ended = false;
+    self->request(caf::actor_cast<erasable_store>(x.machine), caf::infinite, prepare_erasure{one, 1, {}})
+      .receive([&](const erasure_readiness& found) { has_ended = !contains(found.blocker, "rows that have moved"); },
+               [](const caf::error&) {});
+    return has_ended;
+  }));
+}
+
 CAF_TEST(a thousand partitions share a bounded number of threads) {
   barrier gate;
   std::mutex mutex;
