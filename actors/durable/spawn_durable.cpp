@@ -31,7 +31,9 @@ std::size_t store_memory_bytes(std::size_t total) {
   return std::max(total - total / cache_divisor, std::min(total, std::size_t{8} << 20));
 }
 
-constexpr std::uint64_t default_split_bytes = std::uint64_t{256} << 20;
+/// Large, because the actors of a partition share their entries: on the same nodes, each doubling of the partitions costs
+/// a quarter of the rate or more.
+constexpr std::uint64_t default_split_bytes = std::uint64_t{1} << 30;
 
 // The `check_…` functions throw a `failure`.
 void check_duration(const std::string& name, millis value, millis minimum, millis maximum) {

@@ -820,7 +820,7 @@ public:
 };
 
 /// Starts a node that hosts these actor types, with its log and store in `config.data_dir`. All nodes need the same
-/// types, except during an upgrade. A `split_bytes` of 0 becomes 256 MiB, and `payload_bytes_max` must be at least 4
+/// types, except during an upgrade. A `split_bytes` of 0 becomes 1 GiB, and `payload_bytes_max` must be at least 4
 /// MiB. Blocks. An error names the offending setting, directory or port.
 ///
 /// Fails with `schema_conflict` if the types conflict with the node's copy of the cluster's schema. It does not wait for a
