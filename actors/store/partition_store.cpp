@@ -376,18 +376,24 @@ void partition_store::write_entries(const row_changes& changes, partition_head n
     result_records_.push_back(results.back().index);
 }
 
-size_changes partition_store::size_changes_outside(hash_range keys) const {
+/// Returns the removal of the rows in `all` that are not in `keys`.
+size_changes partition_store::size_changes_outside(hash_range keys, hash_range all) const {
   size_changes others;
-  if (keys.first > 0)
-    subtract_range(others, {0, keys.first - 1}, sizes_, active_slot(), shared_->rules);
-  if (keys.last < key_hash_max)
-    subtract_range(others, {keys.last + 1, key_hash_max}, sizes_, active_slot(), shared_->rules);
+  if (keys.first > all.first)
+    subtract_range(others, {all.first, keys.first - 1}, sizes_, active_slot(), shared_->rules);
+  if (keys.last < all.last)
+    subtract_range(others, {keys.last + 1, all.last}, sizes_, active_slot(), shared_->rules);
   return others;
+}
+
+row_counts partition_store::counts_of(hash_range keys) {
+  hash_range whole_buckets{hashes_of(bucket_of(keys.first)).first, hashes_of(bucket_of(keys.last)).last};
+  return sizes_.counts_in(keys, size_changes_outside(keys, whole_buckets));
 }
 
 /// Reads no row in `keys`, even in partly covered buckets, so the result can verify a scan of that range.
 std::uint64_t partition_store::size_of(hash_range keys) const {
-  return size_after(sizes_.total(), size_changes_outside(keys));
+  return size_after(sizes_.total(), size_changes_outside(keys, {0, key_hash_max}));
 }
 
 machine_response partition_store::handle(const machine_query& request) {
@@ -395,7 +401,7 @@ machine_response partition_store::handle(const machine_query& request) {
     throw std::logic_error{"it serves no queries: set store_rules::query"};
   auto rows = active_slot();
   auto keys = request.keys.value_or(hash_range{});
-  auto count = [&] { return sizes_.counts_after(size_changes_outside(keys)); };
+  auto count = [&] { return counts_of(keys); };
   cafx::callback_scope scope{cafx::callback_scope::kind::state_machine};
   return {shared_->rules.query(request, partition_reader{rows, keys, count})};
 }

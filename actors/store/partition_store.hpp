@@ -104,7 +104,8 @@ private:
   [[nodiscard]] std::string results_key(log_index last) const;
   [[nodiscard]] std::string sizes_key(std::uint32_t number) const;
   [[nodiscard]] size_histogram read_sizes(std::uint32_t records) const;
-  [[nodiscard]] size_changes size_changes_outside(hash_range keys) const;
+  [[nodiscard]] size_changes size_changes_outside(hash_range keys, hash_range all) const;
+  [[nodiscard]] row_counts counts_of(hash_range keys);
   [[nodiscard]] std::uint64_t size_of(hash_range keys) const;
   [[nodiscard]] std::vector<entry_result> results_after(log_index after) const;
   [[nodiscard]] std::optional<std::string> validate_import(const std::optional<unpacked_export>& found,

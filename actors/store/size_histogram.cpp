@@ -75,15 +75,18 @@ private:
   std::string encoded_;
 };
 
+void subtract_count(row_counts& sums, const std::string& group, std::uint64_t rows) {
+  auto& sum = sums[group];
+  sum -= std::min(sum, rows);
+  if (sum == 0)
+    sums.erase(group);
+}
+
 void replace_counts(row_counts& sums, std::string_view before, std::string_view after) {
   std::string name; // `row_counts` cannot look up a view
   for_each_count(after, [&](std::string_view group, std::uint64_t rows) { sums[name.assign(group)] += rows; });
-  for_each_count(before, [&](std::string_view group, std::uint64_t rows) {
-    auto& sum = sums[name.assign(group)];
-    sum -= std::min(sum, rows);
-    if (sum == 0)
-      sums.erase(name);
-  });
+  for_each_count(before,
+                 [&](std::string_view group, std::uint64_t rows) { subtract_count(sums, name.assign(group), rows); });
 }
 
 } // namespace
@@ -136,8 +139,24 @@ bucket_list size_histogram::after(const size_changes& changes) const {
   return changed;
 }
 
-row_counts size_histogram::counts_after(const size_changes& changes) const {
+bool size_histogram::is_outside(std::uint16_t bucket) const noexcept {
+  return !hashes_of(bucket).overlaps(counted_keys_);
+}
+
+void size_histogram::recount_outside(hash_range keys) {
+  counted_keys_ = keys;
+  counts_outside_.clear();
+  auto add = [this](const auto& bucket) { replace_counts(counts_outside_, {}, bucket.second.counts); };
+  std::for_each(buckets_.begin(), buckets_.lower_bound(bucket_of(keys.first)), add);
+  std::for_each(buckets_.upper_bound(bucket_of(keys.last)), buckets_.end(), add);
+}
+
+row_counts size_histogram::counts_in(hash_range keys, const size_changes& changes) {
+  if (keys != counted_keys_)
+    recount_outside(keys);
   auto sums = counts_;
+  for (const auto& [group, rows] : counts_outside_)
+    subtract_count(sums, group, rows);
   for (const auto& [bucket, next] : after(changes)) {
     auto found = buckets_.find(bucket);
     replace_counts(sums, found != buckets_.end() ? found->second.counts : std::string_view{}, next.counts);
@@ -155,6 +174,8 @@ bool size_histogram::set(bucket_list changed) {
     bytes_changed_since_search_ += std::abs(delta);
     if (next.counts != it->second.counts) {
       replace_counts(counts_, it->second.counts, next.counts);
+      if (is_outside(bucket))
+        replace_counts(counts_outside_, it->second.counts, next.counts);
       counts_changed = true;
     }
     if (next.size == 0)

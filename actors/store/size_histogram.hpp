@@ -62,8 +62,9 @@ public:
   /// Returns the buckets that differ after the changes.
   [[nodiscard]] bucket_list after(const size_changes& changes) const;
 
-  /// Returns the counts after the changes.
-  [[nodiscard]] row_counts counts_after(const size_changes& changes) const;
+  /// Returns the counts of the buckets that `keys` touches, after the changes to them. Only a call with other `keys` than
+  /// the last one visits the buckets outside, of which a split or merge leaves tens of thousands.
+  [[nodiscard]] row_counts counts_in(hash_range keys, const size_changes& changes);
 
   /// Replaces buckets. Returns true if any row counts changed.
   bool set(bucket_list changed);
@@ -73,10 +74,14 @@ public:
   state_midpoint middle();
 
 private:
+  [[nodiscard]] bool is_outside(std::uint16_t bucket) const noexcept;
+  void recount_outside(hash_range keys);
   void recompute_midpoint();
 
   std::map<std::uint16_t, bucket_content> buckets_;
   row_counts counts_;
+  hash_range counted_keys_ = {}; ///< Of the last call of `counts_in`.
+  row_counts counts_outside_;    ///< Of the buckets that `counted_keys_` does not touch.
   std::int64_t total_bytes_ = 0;
   std::uint16_t midpoint_bucket_ = 0; ///< First bucket of the upper part.
   std::int64_t bytes_below_midpoint_ = 0;

@@ -7,6 +7,7 @@
 
 #include <random>
 
+#include "tests/support/allocation.hpp"
 #include "tests/unit/store/direct_store.hpp"
 
 using namespace store_test;
@@ -96,6 +97,29 @@ CAF_TEST(counts stay exact through rejections and restarts and snapshots and mov
     x.at().handle(drop_partition{one});
     CAF_REQUIRE(x.shared->partitions->counts(one).empty());
   }
+}
+
+CAF_TEST(the counts of a query follow the changes inside and outside of its keys) {
+  direct_store x{rules_that_tell_counts()};
+  random_rows rows{x, std::mt19937{1}};
+  const hash_range ranges[] = {{0, 74'999}, {75'000, key_hash_max}, {32'768, 98'303}, {40'000, 50'000}, {}};
+  for (auto keys : ranges) {
+    for (auto round = 0; round < 20; ++round) {
+      rows.change(5);
+      CAF_REQUIRE(decode<row_counts>(x.list(one, keys)).value() == rows.within(keys));
+    }
+  }
+}
+
+CAF_TEST(the rows of a pending split or merge do not make a count expensive) {
+  direct_store x{rules_that_tell_counts()};
+  constexpr std::uint32_t foreign_buckets = 1000;
+  for (std::uint32_t i = 0; i <= foreign_buckets; ++i)
+    x.apply(i << 20, {plain_row("a/")});
+  auto before = test::allocation_count();
+  auto found = x.list(one, hash_range{0, 100});
+  CAF_CHECK_LESS(test::allocation_count() - before, foreign_buckets / 4);
+  CAF_CHECK((decode<row_counts>(found).value() == row_counts{{"a", 1}}));
 }
 
 CAF_TEST(counts need no operation for a put in the same group and no scan at a start) {
