@@ -74,7 +74,7 @@ const char* counted_phrase(const node_problem& x) {
     case dead_letters: return "messages have failed permanently";
     case effect_failing: return "effects have failed and are being retried";
     case messages_waiting: return "sender-receiver pairs are blocked";
-    case timers_waiting: return "timers are due, and cannot fire";
+    case timers_waiting: return "timers have failed or cannot fire";
     default: return nullptr;
   }
 }

@@ -256,7 +256,7 @@ enum class finding_code : std::uint8_t {
   effect_failing,         ///< Effects have failed, and are being retried.
   effect_hung,            ///< Calls of an effect function have not returned after their timeout.
   messages_waiting,       ///< Receivers cannot take their messages.
-  timers_waiting,         ///< A leader's release cannot handle due timers.
+  timers_waiting,         ///< Timer handlers have failed, or a leader's release lacks them.
   message_backlog,        ///< A message between actors has waited for 30 s.
   timer_backlog,          ///< A due timer has waited for 30 s.
   effect_backlog,         ///< An effect has waited for 30 s.

@@ -221,7 +221,7 @@ public:
 
   /// Sets a timer, replacing any with the same name. This actor receives `message` exactly once, after at least
   /// `delay`. The message must be listed in its `KOMMANDER_DURABLE`. Any duration converts to `delay` without overflow,
-  /// and is capped at 10,000 years.
+  /// and is capped at 10,000 years. If the handler throws, the timer stays until it is cancelled, replaced or retried.
   template <class Message>
   void send_after(std::string_view timer, std::chrono::duration<double, std::milli> delay, const Message& message) {
     set_timer(timer, detail::timer_schedule::form::delay, delay, message);
@@ -409,10 +409,10 @@ struct actor_details {
 
 /// Kind of an `actor_problem`.
 enum class problem_kind : std::uint8_t {
-  dead_letter,     ///< A message or timer failed permanently. Kept until `retry_problem` or `delete_problem`.
+  dead_letter,     ///< A message or outcome failed permanently. Kept until `retry_problem` or `delete_problem`.
   failing_effect,  ///< An effect's handler throws or is missing. The leader keeps retrying.
   waiting_message, ///< The receiver cannot process this sender's next message, which blocks the later ones.
-  waiting_timer,   ///< A timer is due, but the leader does not know its message or actor type.
+  waiting_timer,   ///< A timer's handler has failed, or the leader does not know its message or actor type.
   suspended_actor, ///< The actor is suspended. `retry_problem` resumes it.
 };
 

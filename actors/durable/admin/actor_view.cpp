@@ -137,7 +137,7 @@ struct item_builder {
     set_message(x.message, name.actor);
     item.name = name.suffix.substr(std::min(name.suffix.size(), sizeof(std::uint64_t)));
     std::tie(item.due, item.period, item.error) = std::tie(x.due, x.period, x.last_error);
-    item.attempts = stored.listed ? x.attempts : x.failed_ticks;
+    item.attempts = x.attempts + x.failures;
   }
 
   void add(const history_entry& x) {

@@ -30,7 +30,7 @@ metric_table empty_metric_table() {
            {"outbox", "Sent messages that no receiver has acknowledged yet."},
            {"waiting_messages", "Pairs of actors with a message that its receiver cannot take."},
            {"timers", "Timers that are set."},
-           {"waiting_timers", "Timers that are due, and that the leader cannot handle."},
+           {"waiting_timers", "Timers whose handler has failed, or that the leader cannot handle."},
            {"effects", "Effects that have not succeeded yet."},
            {"failing_effects", "Effects that have failed at least once."},
            {"dead_letters", "Messages and timers that have failed permanently."},
@@ -90,8 +90,9 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
       "Resolve other findings first. If the message is unknown, upgrade all nodes. Once all partitions "
       "respond, list them: kommanderctl actor problems");
   add(problem_kind::waiting_timer, stored.waiting_timers, finding_code::timers_waiting, "Waiting timers of ",
-      "timer is due, and cannot fire", "timers are due, and cannot fire",
-      "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");
+      "timer has failed or cannot fire", "timers have failed or cannot fire",
+      "Fix the handler, or start a release that knows the message on all nodes. Then list them, and retry or delete "
+      "each that remains: kommanderctl actor problems");
 }
 
 std::vector<std::uint64_t> causes_of_backlog(due_queue queue, const backlog::item& oldest) {
@@ -308,6 +309,17 @@ row_error describe_dead_letter(const durable_id& owner, const dead_letter& dead)
                      fault_id(fault_kind::failing_handler, owner.type, message)}};
 }
 
+row_error describe_timer(const durable_id& owner, const timer_row& timer) {
+  const auto& message = timer.message.type;
+  auto text = fmt::format("the message {} in a timer of {}: {}", message, describe_actor(owner), timer.last_error);
+  if (timer.failures != 0)
+    return {.actor = owner, .text = text, .causes = {fault_id(fault_kind::failing_handler, owner.type, message)}};
+  return {.actor = owner,
+          .text = text,
+          .faults = {fault_id(fault_kind::blocked_timers, owner.type)},
+          .causes = {fault_id(fault_kind::outdated_release)}};
+}
+
 /// Describes what failed and why. Unset if the row is not a problem.
 std::optional<row_error> describe_error(const row_name& name, const bytes& value) {
   auto owner = describe_actor(name.actor);
@@ -322,11 +334,7 @@ std::optional<row_error> describe_error(const row_name& name, const bytes& value
                        .causes = {fault_id(fault_kind::hung_effect, effect->effect.type)}};
   if (name.kind == row_kind::timer)
     if (auto timer = decode<timer_row>(unpack_guarded(value).content))
-      return row_error{
-        .actor = name.actor,
-        .text = fmt::format("the message {} in a timer of {}: {}", timer->message.type, owner, timer->last_error),
-        .faults = {fault_id(fault_kind::blocked_timers, name.actor.type)},
-        .causes = {fault_id(fault_kind::outdated_release)}};
+      return describe_timer(name.actor, *timer);
   return std::nullopt;
 }
 

@@ -168,8 +168,10 @@ std::uint64_t fingerprint_of(row_kind kind, const bytes& value) {
     if (auto effect = decode<effect_row>(value))
       return hash64(effect->id);
   if (kind == row_kind::timer)
-    if (auto timer = decode<timer_row>(value))
-      return hash64(encode(timer_row{timer->message, timer->due}).view());
+    if (auto timer = decode<timer_row>(unpack_guarded(value).content)) {
+      auto phase = timer->period.count() > 0 ? timer->due % timer->period : timer->due; // the same for all its ticks
+      return hash64(encode(timer_row{timer->message, phase}).view());
+    }
   return hash64(value.view());
 }
 

@@ -86,7 +86,7 @@ input_result actor_batch::handle(const resolve_request& input) {
   } else if (parts.kind == row_kind::dead_letter) {
     return retry_dead_letter(name, decode_row<dead_letter>(name, *stored->value));
   } else {
-    rows_.put(name, *stored->value, now(), true);
+    rows_.put(name, unpack_guarded(*stored->value).content, now(), true); // a guard would postpone the retry
   }
   return actor_response{};
 }

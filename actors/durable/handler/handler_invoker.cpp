@@ -361,7 +361,7 @@ void handler_invoker::put_timer(std::string row, const timer_row& timer, bool is
   auto value = encode(timer);
   if (auto lag = context_.uncertainty(); is_relative && lag.count() > 0)
     value = context_.with_expiry_guard(value, timer.due - now(), timer.due + lag);
-  rows_.put(std::move(row), std::move(value), timer.due);
+  rows_.put(std::move(row), std::move(value), timer.due, timer.failures != 0);
 }
 
 void handler_invoker::cancel(std::string_view name) {

@@ -3,21 +3,16 @@
 
 namespace kommander::durable {
 
-namespace {
-
-/// Bounds the dead letters of a periodic timer that keeps failing.
-constexpr std::uint64_t kept_failed_ticks_max = 16;
-
-} // namespace
-
 input_result actor_batch::handle(const due_row& input) {
   auto stored = rows_.get(input.name);
   if (!stored || !stored->deadline || *stored->deadline >= now())
     return {};
-  if (auto later = context_.postpone(input.name, *stored->value))
+  if (auto later = context_.postpone(input.name, *stored->value)) {
+    later->listed = stored->listed;
     rows_.change(*std::move(later));
-  else
+  } else {
     on_due(*parse_name(input.name), input.name, *stored->value);
+  }
   return {};
 }
 
@@ -47,26 +42,30 @@ void actor_batch::fire_timer(const std::string& name, timer_row timer) {
   trace_scope traced{handlers_.trace(), timer.trace}; // `next` has none, or the trace would never end
   timer_row next{.message = timer.message, .due = timer.due, .period = timer.period};
   auto is_periodic = timer.period.count() > 0;
+  if (is_periodic && timer.due <= now()) // an operator's retry comes between two ticks, and must not skip the next
+    next.due += ((now() - timer.due) / timer.period + 1) * timer.period;
+  // First, because the handler may set or cancel it.
   if (is_periodic)
-    next.due += (std::max(now() - timer.due, millis{0}) / timer.period + 1) * timer.period;
-  is_periodic ? handlers_.put_timer(name, next, true)
-              : rows_.erase(name); // first, because the handler may set or cancel it
+    handlers_.put_timer(name, next, true);
+  else
+    rows_.erase(name);
   auto result = run_handler(history_source::timer, timer.message);
-  if (result.code == status::suspended) {
-    rows_.put(name, encode(timer), timer.due);
-  } else if (result.code == status::unknown_fields) {
-    timer.last_error = result.payload.view();
+  if (is_applied(result))
+    return;
+  if (result.code == status::suspended)
+    return rows_.put(name, encode(timer), timer.due, timer.failures != 0);
+  timer.last_error = result.payload.view();
+  if (result.code == status::unknown_fields) {
     auto retry_at = context_.backoff_deadline(std::chrono::seconds{1}, timer.attempts++, std::chrono::seconds{30});
-    rows_.put(name, encode(timer), retry_at, true);
-  } else if (!is_applied(result)) {
-    next.failed_ticks = timer.failed_ticks + 1;
-    if (is_periodic)
-      handlers_.put_timer(name, next, true);
-    const auto* remark =
-      next.failed_ticks == kept_failed_ticks_max ? "; further failing ticks are dropped until one succeeds" : "";
-    if (next.failed_ticks <= kept_failed_ticks_max)
-      add_dead_letter({rows_.actor(), std::move(timer.message), std::string{result.payload.view()} + remark});
+    return rows_.put(name, encode(timer), retry_at, true);
   }
+  // It stays a timer rather than become a dead letter, so that `cancel`, a replacement and `destroy` still remove it.
+  ++timer.failures;
+  if (!is_periodic)
+    return rows_.change({.name = name, .value = encode(timer), .listed = true});
+  next.failures = timer.failures;
+  next.last_error = std::move(timer.last_error);
+  handlers_.put_timer(name, next, true);
 }
 
 } // namespace kommander::durable

@@ -223,16 +223,17 @@ struct staging_row {
 };
 KOMMANDER_FIELDS(staging_row, sequence, oldest_message, rows)
 
+/// A timer that fires once has no deadline after its handler has failed, until an operator retries it.
 struct timer_row {
   packed message;
   millis due = {}; ///< The row's original deadline.
   std::uint64_t attempts = 0;
   std::string last_error = {};
-  millis period = {};             ///< 0 for a timer that fires once.
-  std::uint64_t failed_ticks = 0; ///< Since the last one that succeeded.
+  millis period = {};         ///< 0 for a timer that fires once.
+  std::uint64_t failures = 0; ///< Of its handler, since that last succeeded.
   trace_context trace = {};
 };
-KOMMANDER_FIELDS_AND_TRACE(timer_row, message, due, attempts, last_error, period, failed_ticks)
+KOMMANDER_FIELDS_AND_TRACE(timer_row, message, due, attempts, last_error, period, failures)
 
 /// An ask without an outcome yet. `destroy` removes it, so that the outcome cannot reach a successor.
 struct ask_row {

@@ -75,6 +75,7 @@ inline std::string former_field_name(const std::string& type, const std::string&
     {"inbox_receipt.attempts", "pauses"},
     {"timer_row.attempts", "pauses"},
     {"timer_row.last_error", "trouble"},
+    {"timer_row.failures", "failed_ticks"},
     {"effect_row.attempts", "pauses"},
     {"effect_row.last_error", "trouble"},
     {"item.mod_revision", "changed"},

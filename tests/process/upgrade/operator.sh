@@ -123,7 +123,7 @@ check_orders_are_open() {
   has_funds ann 519 321
 }
 
-# A timer that fired twice would leave a dead letter.
+# A timer that fired twice would fail, and remain.
 check_orders_are_done() {
   await prints '0 messages, 1 timers, 0 effects, 0 dead' open_work
   send_orders

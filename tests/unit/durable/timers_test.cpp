@@ -92,17 +92,35 @@ CAF_TEST(a periodic timer keeps its phase and merges missed ticks until it is ca
   CAF_CHECK_EQUAL(x.counts().timers, 0U);
 }
 
-CAF_TEST(a failing periodic timer continues and leaves a bounded number of dead letters) {
+CAF_TEST(a failing periodic timer continues and is one problem until a tick succeeds) {
   probe_cluster x;
   CAF_CHECK(code_of(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 0s, note{"tick"}); }))
             == status::invalid_argument);
   x.failing.insert("tick");
   must(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 1s, note{"tick"}); }));
   x.run_for(20'500ms);
+  auto found = x.problems();
+  CAF_REQUIRE_EQUAL(found.size(), 1U);
+  CAF_CHECK(found[0].kind == problem_kind::waiting_timer && found[0].attempts == 20 && found[0].reason == "no tick");
   x.failing.clear();
   x.run_for(2s);
   CAF_CHECK_EQUAL(x.notes(x.ann), "tick tick");
-  CAF_CHECK_EQUAL(x.counts().dead_letters, 16U);
+  CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(the retry of a failed tick keeps its id and the next tick) {
+  probe_cluster x;
+  x.failing.insert("tick");
+  must(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 10s, note{"tick"}); }));
+  x.run_for(11s);
+  auto failed = x.problems().at(0);
+  x.run_for(10s);
+  x.failing.clear();
+  must(x.retry(failed));
+  x.run_for(1s);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "tick");
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "tick tick");
 }
 
 CAF_TEST(a timer moves in a split) {
@@ -196,17 +214,46 @@ CAF_TEST(a thousand timers of one actor fire at the same time) {
   CAF_CHECK_EQUAL(x.counts().timers, 0U);
 }
 
-CAF_TEST(a timer that fails is a dead letter) {
+CAF_TEST(a timer that fails stays a timer until a retry succeeds) {
   probe_cluster x;
   x.failing = {"fired"};
   set_timer(x, "t", 1s, "fired");
   x.run_for(1min);
+  x.fail_over(x.ann);
+  x.split_at<probe>(x.ann);
+  x.run_for(1min);
   CAF_CHECK_EQUAL(x.runs.size(), 1U);
-  CAF_CHECK(x.counts().timers == 0 && x.counts().dead_letters == 1);
+  CAF_CHECK(x.counts().waiting_timers == 1 && x.counts().dead_letters == 0);
+  auto failed = x.problems().at(0);
+  must(x.retry(failed));
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(x.runs.size(), 2U);
   x.failing.clear();
-  must(x.retry(x.problems().at(0)));
-  x.wait_until_idle();
+  must(x.retry(failed));
+  x.run_for(1s);
   CAF_CHECK_EQUAL(x.notes(x.ann), "fired");
+  CAF_CHECK_EQUAL(x.counts().timers, 0U);
+  CAF_CHECK(code_of(x.retry(failed)) == status::not_found);
+}
+
+CAF_TEST(no retry fires a failed timer that was cancelled or replaced or whose actor was destroyed) {
+  const std::vector<std::function<void(probe&, context&)>> endings{
+    [](probe&, context& here) { here.cancel("t"); },
+    [](probe&, context& here) { here.send_after("t", 24h, note{"fired"}); },
+    [](probe&, context& here) { here.destroy(); }};
+  for (const auto& ending : endings) {
+    probe_cluster x;
+    x.failing = {"fired"};
+    set_timer(x, "t", 1s, "fired");
+    x.run_for(2s);
+    auto failed = x.problems().at(0);
+    must(x.run(x.ann, ending));
+    x.failing.clear();
+    CAF_CHECK(x.problems().empty());
+    CAF_CHECK(code_of(x.retry(failed)) == status::not_found);
+    x.run_for(1min);
+    CAF_CHECK_EQUAL(x.notes(x.ann), "");
+  }
 }
 
 // -- effects ----------------------------------------------------------------------------------------------------------
