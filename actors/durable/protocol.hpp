@@ -41,18 +41,21 @@ struct message_position {
 KOMMANDER_FIELDS(message_position, number, id)
 
 struct envelope {
-  message_position position;
-  packed message;
+  message_position position = {};
+  packed message = {};
   std::optional<std::string> rejection = {}; ///< A bounce in rules version 1. No longer written.
   std::uint64_t ask = 0;                     ///< For an ask and its outcome: the number of the asker's `ask_row`.
   std::optional<call_outcome> outcome = {};  ///< If set, the message is returning to its sender.
+  trace_context trace = {};
+  /// For a bounce or a retried dead letter: the number that the message first had, which tells the sender's incarnation.
+  /// 0 before rules version 3.
+  std::uint64_t first_number = 0;
 
   [[nodiscard]] call_outcome effective_outcome() const {
     return rejection ? call_outcome{handler_kind::rejected, *rejection} : outcome.value_or(call_outcome{});
   }
-  trace_context trace = {};
 };
-KOMMANDER_FIELDS_AND_TRACE(envelope, position, message, rejection, ask, outcome)
+KOMMANDER_FIELDS_AND_TAIL(envelope, (trace, first_number), position, message, rejection, ask, outcome)
 
 /// Returns the type that a handler takes, such as "take" or "rejected<take>".
 std::string describe_input(const std::string& message, handler_kind kind);

@@ -3,18 +3,42 @@
 
 #include "kommander/encoding.hpp"
 
-/// `KOMMANDER_FIELDS` for a struct with a further, last member `trace`, which is encoded only if it is set. Untraced data
-/// thus take no extra byte. A field that is added later must follow `trace`, and so needs the plain macro.
-#define KOMMANDER_FIELDS_AND_TRACE(type, ...)                                                                          \
-  KOMMANDER_FIELDS(type, __VA_ARGS__, trace)                                                                           \
+#define KOMMANDER_TAIL_FIELDS(...) __VA_ARGS__
+
+/// `KOMMANDER_FIELDS` for a struct whose last members, the `tail` in parentheses, are encoded only up to the last one that
+/// is set. Most rows thus take no extra byte, and a handler's output that fitted its limit still does.
+#define KOMMANDER_FIELDS_AND_TAIL(type, tail, ...)                                                                     \
+  KOMMANDER_FIELDS(type, __VA_ARGS__, KOMMANDER_TAIL_FIELDS tail)                                                      \
   template <class Visit>                                                                                               \
-  void kommander_fields(::kommander::detail::fields_of<type>, const type& kommander_self, Visit& kommander_visit) {    \
-    (KOMMANDER_EACH(KOMMANDER_VISIT_FIELD, __VA_ARGS__));                                                              \
-    if (kommander_self.trace)                                                                                          \
-      KOMMANDER_VISIT_FIELD(trace);                                                                                    \
+  void kommander_fields(::kommander::detail::fields_of<type>, const type& kommander_self, Visit& visit) {              \
+    auto visit_head = [&](auto& kommander_visit) { (KOMMANDER_EACH(KOMMANDER_VISIT_FIELD, __VA_ARGS__)); };            \
+    auto visit_tail = [&](auto&& kommander_visit) {                                                                    \
+      (KOMMANDER_EACH(KOMMANDER_VISIT_FIELD, KOMMANDER_TAIL_FIELDS tail));                                             \
+    };                                                                                                                 \
+    visit_head(visit);                                                                                                 \
+    ::kommander::durable::visit_until_last_set(visit_tail, visit);                                                     \
   }
 
+#define KOMMANDER_FIELDS_AND_TRACE(type, ...) KOMMANDER_FIELDS_AND_TAIL(type, (trace), __VA_ARGS__)
+
 namespace kommander::durable {
+
+template <class Fields, class Visit>
+void visit_until_last_set(const Fields& visit_fields, Visit& visit) {
+  std::size_t seen = 0, needed = 0;
+  visit_fields([&](const char*, const auto& field) {
+    ++seen;
+    if constexpr (requires { field.empty(); })
+      needed = field.empty() ? needed : seen;
+    else
+      needed = field ? seen : needed;
+  });
+  seen = 0;
+  visit_fields([&](const char* name, const auto& field) {
+    if (++seen <= needed)
+      visit(name, field);
+  });
+}
 
 /// A trace ends after a chain of this many handlers, or a timer that sets itself again would prolong it forever.
 inline constexpr std::uint8_t trace_depth_max = 64;

@@ -119,7 +119,7 @@ struct completed<Message, void> {
 };
 
 /// The outcome of a message whose receiver (`context::sender`) has thrown, or of an effect whose function has thrown a
-/// `rejection`. If unhandled, it becomes a dead letter.
+/// `rejection`. If unhandled, or if the caller has been destroyed, it becomes a dead letter.
 template <class Message>
 struct rejected {
   Message message;     ///< The original message.

@@ -186,6 +186,12 @@ bool actor_batch::is_removal(const std::optional<bytes>& state_before) const {
   return rows_.frees_space(state_before ? state_before->size() : 0, record_.state ? record_.state->size() : 0);
 }
 
+/// An earlier record of the name has expired at least a millisecond after its last message.
+bool actor_batch::is_from_this_incarnation(std::uint64_t message_number) const {
+  auto created_at = record_.keep_until - record_retention;
+  return message_number > record_.destroyed_at && time_of(hlc_timestamp{message_number}) >= created_at;
+}
+
 batch_outcome run_batch(const host_context& context, const batch_job& job) {
   std::optional<cached_record> loaded;
   if (!job.cached)

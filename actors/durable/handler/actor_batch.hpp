@@ -114,6 +114,7 @@ private:
   span_ptr begin_span(history_source source, const std::string& message, handler_kind kind);
   void keep_span(span_ptr span, const actor_response& result);
   [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
+  [[nodiscard]] bool is_from_this_incarnation(std::uint64_t message_number) const;
   void collect_changes(const actor_record& before);
 
   // requests.cpp
@@ -137,9 +138,10 @@ private:
   push_result deliver_all(const durable_id& sender, const std::vector<envelope>& envelopes, std::uint64_t handled,
                           std::optional<millis> check_at);
   void collect_local_messages(const actor_record& before);
-  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
+  void post(const durable_id& to, envelope content);
   std::string deliver(const durable_id& sender, const envelope& next);
   std::string deliver_returned(const durable_id& callee, const envelope& next);
+  void add_bounced_message(const durable_id& callee, const envelope& bounce, std::string_view remark = {});
 
   // asks.cpp
   std::string serve_ask(const durable_id& asker, const envelope& next);

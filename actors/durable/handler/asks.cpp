@@ -30,8 +30,10 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
   if (is_at_limit && result.code == status::not_yet)
     result = {status::rejected, bytes{describe_actor(rows_.actor()) + " has " + std::to_string(waiting_asks_max)
                                       + " waiting asks, which is the limit; ask again later"}};
-  if (result.code != status::not_yet && result.code != status::accepted)
-    return post(asker, next.message, next.ask, outcome_of(result)), std::string{};
+  if (result.code != status::not_yet && result.code != status::accepted) {
+    post(asker, {.message = next.message, .ask = next.ask, .outcome = outcome_of(result)});
+    return {};
+  }
   waiting_ask waiting{next.message, {}, next.ask, record_.incarnation, handlers_.trace()};
   if (result.code == status::accepted)
     waiting.continuation = decode<packed>(result.payload).value();
@@ -85,7 +87,7 @@ void actor_batch::recheck_ask(const std::string& name) {
   require_invariant(record_.waiting_asks > 0, "an actor's record counts each of its waiting asks");
   --record_.waiting_asks;
   trace_scope traced{handlers_.trace(), waiting.trace};
-  post(asker, std::move(waiting.message), waiting.ask, std::move(outcome));
+  post(asker, {.message = std::move(waiting.message), .ask = waiting.ask, .outcome = std::move(outcome)});
 }
 
 std::string actor_batch::deliver_outcome(const std::optional<durable_id>& callee, const packed& message,

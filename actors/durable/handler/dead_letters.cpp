@@ -6,6 +6,9 @@ namespace kommander::durable {
 
 namespace {
 
+/// For a dead letter without a number. It precedes every incarnation, so another bounce becomes a dead letter again.
+constexpr std::uint64_t oldest_message_number = 1;
+
 std::string describe_problem_row(const row_name& row, const bytes& value) {
   switch (row.kind) {
     case row_kind::channel: return "a message to " + describe_actor(row.peer());
@@ -35,7 +38,13 @@ actor_response actor_batch::retry_dead_letter(const std::string& name, dead_lett
     return rows_.erase(name), actor_response{};
   last_dead_letter_reason_.reset();
   if (!dead.outcome) {
-    post(dead.receiver, std::move(dead.message));
+    if (dead.first_number == 0 && dead.receiver == rows_.actor())
+      return {status::invalid_argument,
+              bytes{"the dead letter is from Kommander 0.10 or earlier, and may be a timer that "
+                    + describe_actor(rows_.actor())
+                    + " has cancelled since; if it is still needed, use kommanderctl actor send, and then delete it"}};
+    post(dead.receiver,
+         {.message = std::move(dead.message), .first_number = std::max(dead.first_number, oldest_message_number)});
   } else if (dead.incarnation != record_.incarnation) {
     return {status::invalid_argument, bytes{describe_actor(rows_.actor())
                                             + " was destroyed after it made this call, so nobody awaits the outcome; "

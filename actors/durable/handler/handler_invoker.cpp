@@ -198,6 +198,7 @@ void handler_invoker::set_state(std::optional<bytes> state) {
                    rows_.name(kind, encode_number(record_.incarnation + 1)));
     trim_history(0);
     ++record_.incarnation;
+    record_.destroyed_at = context_.now().time;
     object_.reset();
   }
   record_.state = std::move(state);
@@ -263,11 +264,11 @@ millis handler_invoker::now() {
   return time_of(context_.now());
 }
 
-void handler_invoker::post(const durable_id& to, packed message, std::uint64_t ask,
-                           std::optional<call_outcome> outcome) {
+void handler_invoker::post(const durable_id& to, envelope content) {
   auto number = context_.now().time; // unlike a counter, it also rises across the removal of the record
-  auto value =
-    encode(envelope{{number, context_.random()}, std::move(message), {}, ask, std::move(outcome), pass_trace()});
+  content.position = {number, context_.random()};
+  content.trace = pass_trace();
+  auto value = encode(content);
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
   rows_.put(rows_.envelope_row_name(to, number), std::move(value), now() + push_retry_delay);
@@ -301,7 +302,7 @@ void handler_invoker::validate_and_post(durable_id to, packed message, std::uint
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
   record_output(ask != 0 ? output_kind::ask : output_kind::send, message.type, &to);
-  post(to, std::move(message), ask);
+  post(to, {.message = std::move(message), .ask = ask});
   check_backlog(due_queue::messages, to);
   staged_post_commit_.receivers.insert(std::move(to));
 }

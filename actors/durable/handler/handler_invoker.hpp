@@ -56,8 +56,8 @@ public:
     return trace_;
   }
 
-  /// Puts a message into the outbox.
-  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
+  /// Gives a message its position and trace, and puts it into the outbox.
+  void post(const durable_id& to, envelope content);
 
   /// `is_relative` protects the remaining time against a correction of the log clock.
   void put_timer(std::string row, const timer_row& timer, bool is_relative);

@@ -5,6 +5,17 @@
 
 namespace kommander::durable {
 
+namespace {
+
+/// Returns 0 for the counter of rules version 1, which is no clock reading.
+std::uint64_t first_number_of(const envelope& message) {
+  if (message.first_number != 0)
+    return message.first_number;
+  return time_of(hlc_timestamp{message.position.number}) > millis{0} ? message.position.number : 0;
+}
+
+} // namespace
+
 input_result actor_batch::handle(const inbox_input& input) {
   const auto& [sender, receiver, as_of, time, envelopes] = input.content;
   auto name = rows_.name(row_kind::inbox, encode_id(sender));
@@ -72,8 +83,8 @@ void actor_batch::collect_local_messages(const actor_record& before) {
   }
 }
 
-void actor_batch::post(const durable_id& to, packed message, std::uint64_t ask, std::optional<call_outcome> outcome) {
-  handlers_.post(to, std::move(message), ask, std::move(outcome));
+void actor_batch::post(const durable_id& to, envelope content) {
+  handlers_.post(to, std::move(content));
   outcome_.post_commit.receivers.insert(to);
 }
 
@@ -88,7 +99,7 @@ std::string actor_batch::deliver(const durable_id& sender, const envelope& next)
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (!is_applied(result))
-    post(sender, next.message, 0, outcome_of(result));
+    post(sender, {.message = next.message, .outcome = outcome_of(result), .first_number = first_number_of(next)});
   return {};
 }
 
@@ -98,6 +109,10 @@ std::string actor_batch::deliver_returned(const durable_id& callee, const envelo
   auto ask = rows_.ask_row_name(record_.incarnation, next.ask);
   if (next.ask != 0 && !rows_.get(ask))
     return deliver_outcome(callee, next.message, outcome, std::nullopt);
+  if (next.first_number != 0 && !is_from_this_incarnation(next.first_number)) {
+    add_bounced_message(callee, next, "; its sender may have been destroyed since");
+    return {};
+  }
   const auto* type = context_.app->find(rows_.actor().type);
   const auto* original = context_.app->find_handler(callee, next.message.type);
   if (record_.state && (type == nullptr || original == nullptr))
@@ -115,15 +130,23 @@ std::string actor_batch::deliver_returned(const durable_id& callee, const envelo
       rows_.erase(std::move(ask));
     return blocker;
   }
-  if (!is_handled)
-    return add_dead_letter({callee, next.message, outcome.reason}), std::string{};
+  if (!is_handled) {
+    add_bounced_message(callee, next);
+    return {};
+  }
   auto result = run_handler(history_source::actor, next.message, callee, outcome);
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (!is_applied(result))
-    add_dead_letter(
-      {callee, next.message, outcome.reason + "; then, at its sender: " + std::string{result.payload.view()}});
+    add_bounced_message(callee, next, "; then, at its sender: " + std::string{result.payload.view()});
   return {};
+}
+
+void actor_batch::add_bounced_message(const durable_id& callee, const envelope& bounce, std::string_view remark) {
+  add_dead_letter({.receiver = callee,
+                   .message = bounce.message,
+                   .reason = bounce.effective_outcome().reason.append(remark),
+                   .first_number = bounce.first_number});
 }
 
 } // namespace kommander::durable

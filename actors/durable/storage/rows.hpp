@@ -141,6 +141,7 @@ struct actor_record {
   std::uint64_t history_end = 0;   ///< Number of the next history row.
   /// An operator has discarded one of its messages. A late push may still deliver that, unless later ones leave receipts.
   bool has_purged = false;
+  std::uint64_t destroyed_at = 0; ///< Log clock reading at the last `destroy`, comparable with message numbers.
 
   [[nodiscard]] bool is_outbox_at_limit() const noexcept {
     return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
@@ -156,7 +157,7 @@ struct actor_record {
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
                  layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end,
-                 has_purged)
+                 has_purged, destroyed_at)
 
 struct outbox_usage {
   std::uint64_t messages = 0;
@@ -272,7 +273,7 @@ struct effect_row {
 KOMMANDER_FIELDS_AND_TRACE(effect_row, effect, id, time, attempts, failures, last_error, name, incarnation, sequence,
                            is_awaited, needs_value, is_dispatched, outcome)
 
-/// A failed message from this actor or one of its timers. A retry sends it to `receiver` again.
+/// A failed message from this actor or, before rules version 3, from one of its timers. A retry sends it to `receiver` again.
 struct dead_letter {
   durable_id receiver;
   packed message;
@@ -282,8 +283,10 @@ struct dead_letter {
   std::optional<std::uint64_t> incarnation = {}; ///< The one that made that call. Unset if it is gone.
   bool is_effect = false;
   trace_context trace = {};
+  std::uint64_t first_number = 0; ///< Of a bounced message; see `envelope`.
 };
-KOMMANDER_FIELDS_AND_TRACE(dead_letter, receiver, message, reason, time, outcome, incarnation, is_effect)
+KOMMANDER_FIELDS_AND_TAIL(dead_letter, (trace, first_number), receiver, message, reason, time, outcome, incarnation,
+                          is_effect)
 
 inline constexpr std::size_t history_size_max = 1000, history_content_bytes_max = 512, history_outputs_max = 8;
 

@@ -188,7 +188,8 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "request_batch.schema",
                                             "request_batch.subscription"};
 
-const std::set<std::string> format_3_fields{"actor_record.has_purged", "request_batch.slot"};
+const std::set<std::string> format_3_fields{"actor_record.has_purged", "request_batch.slot", "envelope.first_number",
+                                            "dead_letter.first_number", "actor_record.destroyed_at"};
 
 enum class field_set { format_1, format_2, format_3 };
 

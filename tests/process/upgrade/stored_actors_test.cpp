@@ -299,7 +299,15 @@ void release_waiting_work(clerk_node& node) {
 
   auto dead = node.items("unlucky", "dead_letters").at(0);
   CAF_CHECK(contains(dead.error, "not now"));
-  node.inspect(kommander::retry_problem{dead.problem});
+  // Nothing tells whether its timer has been cancelled since, so the operator must decide.
+  auto retried = kommander::call(node.clerks->inspector(), kommander::retry_problem{dead.problem});
+  CAF_CHECK(!retried && contains(retried.error().message, "may be a timer"));
+  node.inspect(kommander::repair_actor{.actor = {"clerk", "unlucky"},
+                                       .kind = kommander::repair_kind::send,
+                                       .message = dead.message,
+                                       .content = dead.content,
+                                       .key = "by hand"});
+  node.inspect(kommander::delete_problem{dead.problem});
 }
 
 void check_keys_and_tables(clerk_node& node) {

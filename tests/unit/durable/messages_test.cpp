@@ -196,6 +196,31 @@ CAF_TEST(a rejection is a dead letter if its sender is gone) {
   CAF_CHECK_EQUAL(x.rows_after_retention(""), "");
 }
 
+CAF_TEST(a rejection never reaches a later owner of the name of its sender) {
+  for (auto has_record_expired : {false, true}) {
+    probe_cluster x;
+    x.failing = {"1"};
+    separate(x);
+    must(x.run(x.ann, [&](probe&, context& here) {
+      here.send<probe>(x.bob, parcel{"1"});
+      here.destroy();
+    }));
+    if (has_record_expired) { // the parcel arrives and is acknowledged, but its bounce does not get through
+      x.network->lose([](const raft_message& message) {
+        return std::holds_alternative<node_call>(message.body) && message.from == raft_id{2};
+      });
+      x.wait_until([&] { return x.run_for(5s), x.rows()[row_kind::record] == 1; }, "the record expires", 10min);
+    }
+    must(x.call<probe>(x.ann, note{"successor"}));
+    x.lose<>();
+    auto dead = only_problem(x);
+    CAF_CHECK(dead.reason.find("destroyed") != std::string::npos);
+    must(x.retry(dead));
+    CAF_CHECK(only_problem(x).id != dead.id);
+    CAF_CHECK_EQUAL(x.notes(x.ann), "successor");
+  }
+}
+
 // -- a full outbox ----------------------------------------------------------------------------------------------------
 
 CAF_TEST(a full outbox rejects requests from outside but no reads and timers and messages of actors) {
