@@ -14,6 +14,7 @@
 ///   auto balance = kommander::call(bank->actor<account>("ann"), deposit{500});
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -147,23 +148,20 @@ struct [[nodiscard]] deferred {
 };
 
 /// Everything a handler can do besides changing its object. These actions commit atomically with the state change.
-/// Invalid arguments throw. The context is valid until the handler returns.
+/// Invalid arguments throw. Once the handler has returned, every function throws `std::logic_error`.
 class context {
 public:
-  /// For library use only.
-  explicit context(detail::invocation& current) noexcept : invocation_{current} {}
-
   context(const context&) = delete;
   context& operator=(const context&) = delete;
 
   /// Returns the name of this actor.
-  [[nodiscard]] const std::string& name() const noexcept {
-    return invocation_.self().name;
+  [[nodiscard]] const std::string& name() const {
+    return current().self().name;
   }
 
   /// Returns the log clock, as time since 1970. It is never earlier than anything that caused this message.
   [[nodiscard]] std::chrono::milliseconds now() const {
-    return invocation_.now();
+    return current().now();
   }
 
   /// Returns `now()` as a time point, for `send_at` and calendar arithmetic.
@@ -172,8 +170,8 @@ public:
   }
 
   /// Returns the durable actor that sent this message or outcome. Unset for an external request, a timer or an effect.
-  [[nodiscard]] const std::optional<durable_id>& sender() const noexcept {
-    return invocation_.sender();
+  [[nodiscard]] const std::optional<durable_id>& sender() const {
+    return current().sender();
   }
 
   /// Sends a message to an actor in any partition. Delivery is exactly once, and in order per sender and receiver. The
@@ -181,7 +179,7 @@ public:
   template <class T, class Message>
   void send(std::string_view name, const Message& message) {
     if constexpr (detail::check_message<T, Message>())
-      invocation_.send({detail::name_of<T>(), std::string{name}}, detail::pack(message));
+      current().send({detail::name_of<T>(), std::string{name}}, detail::pack(message));
   }
 
   /// Sends a message to the referenced actor, exactly once and in order.
@@ -196,7 +194,7 @@ public:
   void ask(std::string_view name, const Message& message) {
     if constexpr (detail::check_message<T, Message>()) {
       detail::report_ask<Message, detail::handler_result<T, Message>>();
-      invocation_.ask({detail::name_of<T>(), std::string{name}}, detail::pack(message));
+      current().ask({detail::name_of<T>(), std::string{name}}, detail::pack(message));
     }
   }
 
@@ -216,7 +214,7 @@ public:
   /// Sends a message to `sender()`. Throws if there is none, or if its type has no handler for the message.
   template <class Message>
   void reply(const Message& message) {
-    invocation_.reply(detail::pack(message), typeid(Message));
+    current().reply(detail::pack(message), typeid(Message));
   }
 
   /// Sets a timer, replacing any with the same name. This actor receives `message` exactly once, after at least
@@ -244,7 +242,7 @@ public:
   /// Cancels the timer or pending effect with this name, if there is one. A timer's message will not arrive, even if it is
   /// already due. An effect starts no further attempt, and ends in `unknown` after this handler.
   void cancel(std::string_view name) {
-    invocation_.cancel(name);
+    current().cancel(name);
   }
 
   /// Schedules an external call, such as a payment, which the handler from `durable_options::on_effect` makes after the
@@ -252,29 +250,36 @@ public:
   /// returns a value and this actor does not handle `completed`.
   template <class Effect>
   void emit(const Effect& effect) {
-    invocation_.emit(std::nullopt, detail::pack(effect), typeid(Effect));
+    current().emit(std::nullopt, detail::pack(effect), typeid(Effect));
   }
 
   /// Emits an effect with a name for `cancel`. Throws if a timer or a pending effect has that name, or if the effect is ordered.
   template <class Effect>
   void emit(std::string_view name, const Effect& effect) {
-    invocation_.emit(name, detail::pack(effect), typeid(Effect));
+    current().emit(name, detail::pack(effect), typeid(Effect));
   }
 
   /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
   /// object. Sent messages, effects and idempotency keys are kept. A later timer, `ask` or `table::put` throws.
   void destroy() {
-    invocation_.destroy();
+    current().destroy();
   }
 
 private:
+  friend class detail::context_lease;
+
+  constexpr context() noexcept = default;
+
+  /// Throws if the handler has returned.
+  [[nodiscard]] detail::invocation& current() const;
+
   template <class Message>
   void set_timer(std::string_view name, detail::timer_schedule::form is, std::chrono::duration<double, std::milli> when,
                  const Message& message) {
-    invocation_.set_timer(name, {is, detail::bounded_delay(when)}, detail::pack(message), typeid(Message));
+    current().set_timer(name, {is, detail::bounded_delay(when)}, detail::pack(message), typeid(Message));
   }
 
-  detail::invocation& invocation_;
+  std::atomic<detail::invocation*> invocation_ = nullptr;
 };
 
 /// An ordered map for large state, stored and loaded row by row. It must be a direct member of a durable actor and

@@ -82,6 +82,24 @@ protected:
   ~invocation() = default;
 };
 
+/// Binds a context to one invocation. The context outlives the lease, so that a later use fails instead of reaching
+/// another actor.
+class context_lease {
+public:
+  explicit context_lease(invocation& in) noexcept;
+  ~context_lease();
+
+  context_lease(const context_lease&) = delete;
+  context_lease& operator=(const context_lease&) = delete;
+
+  [[nodiscard]] context& get() const noexcept {
+    return *context_;
+  }
+
+private:
+  context* context_ = nullptr;
+};
+
 template <class T>
 const char* name_of() noexcept {
   static_assert(has_fields<T>,
@@ -562,9 +580,10 @@ public:
     return instance;
   }
 
-  template <class Message, class Context = context>
+  template <class Message>
   static bytes run(durable_object& object, const bytes& payload, const call_outcome&, invocation& in) {
-    Context ctx{in};
+    context_lease lease{in};
+    auto& ctx = lease.get();
     auto& own = static_cast<object_of&>(object).stored.object;
     if constexpr (defers<T, Message>)
       return encode(detail::pack(detail::call_handler(own, unpack<Message>(payload, in), ctx).read));
@@ -574,13 +593,13 @@ public:
       return detail::encode_trimmed(detail::call_handler(own, unpack<Message>(payload, in), ctx));
   }
 
-  template <class Outcome, class Context = context>
+  template <class Outcome>
   static bytes run_outcome(durable_object& object, const bytes& payload, const call_outcome& outcome, invocation& in) {
     using parts = outcome_traits<Outcome>;
     auto call = [&](auto... rest) {
-      Context ctx{in};
+      context_lease lease{in};
       detail::call_handler(static_cast<object_of&>(object).stored.object,
-                           Outcome{unpack<typename parts::message>(payload, in), std::move(rest)...}, ctx);
+                           Outcome{unpack<typename parts::message>(payload, in), std::move(rest)...}, lease.get());
     };
     if constexpr (parts::kind == handler_kind::rejected)
       call(outcome.reason, outcome.is_bug);

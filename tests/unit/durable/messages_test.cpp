@@ -221,6 +221,23 @@ CAF_TEST(a rejection never reaches a later owner of the name of its sender) {
   }
 }
 
+CAF_TEST(a context fails once its handler has returned) {
+  probe_cluster x;
+  context* kept = nullptr;
+  must(x.run(x.ann, [&](probe&, context& here) { kept = &here; }));
+  auto misuse = x.run(x.bob, [&](probe&, context&) { kept->send<probe>("ledger", note{"paid"}); });
+  CAF_CHECK(code_of(misuse) == status::handler_failed && says(misuse, "after its handler has returned"));
+  std::string error;
+  try {
+    std::ignore = kept->name();
+  } catch (const std::logic_error& thrown) {
+    error = thrown.what();
+  }
+  CAF_CHECK(error.find("after its handler has returned") != std::string::npos);
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.notes("ledger"), "");
+}
+
 // -- a full outbox ----------------------------------------------------------------------------------------------------
 
 CAF_TEST(a full outbox rejects requests from outside but no reads and timers and messages of actors) {
