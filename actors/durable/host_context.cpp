@@ -6,6 +6,10 @@
 
 namespace kommander::durable {
 
+millis exponential_backoff(millis first, std::uint64_t times, millis limit) {
+  return std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 30)), limit);
+}
+
 std::optional<bytes> host_context::read_shared(const shared_row_id& id) const {
   std::optional<row> found;
   read(id.key_hash, [&](const key_rows& rows) { found = rows.get(id.name); });
@@ -29,7 +33,7 @@ std::optional<std::string> host_context::find_suspension(const actor_rows& rows,
 }
 
 millis host_context::backoff_deadline(millis first, std::uint64_t times, millis limit) const {
-  return time_of(now()) + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 30)), limit);
+  return time_of(now()) + exponential_backoff(first, times, limit);
 }
 
 bytes host_context::with_expiry_guard(bytes content, millis length, std::optional<millis> date) const {

@@ -12,6 +12,9 @@ namespace kommander::durable {
 /// Delay from a message to the first retry of its push, and from its handler to the first check of its receipt.
 inline constexpr millis push_retry_delay{1000}, receipt_check_delay{2000};
 
+/// Returns `first`, doubled `times` times, up to `limit`.
+millis exponential_backoff(millis first, std::uint64_t times, millis limit);
+
 /// Immutable and thread-safe, because a host shares it with its jobs. In an abandoned job, the functions may throw.
 struct host_context {
   partition_id partition;
@@ -56,7 +59,7 @@ struct host_context {
     return top_bit | (random() % top_bit) | 1;
   }
 
-  /// Returns the end of a backoff that starts at `first` and has doubled `times` times, up to `limit`.
+  /// Returns the end of an `exponential_backoff` that starts now.
   [[nodiscard]] millis backoff_deadline(millis first, std::uint64_t times, millis limit) const;
 
   /// Wraps a row value in a guard that expires after `length` of steady time, or at `date`.
@@ -106,14 +109,22 @@ struct host_call {
   std::function<void(const failure_or<bytes>& response, const hlc_timestamp& query_time)> on_done;
 };
 
+/// Shared by a host and the executor.
+struct attempt_flags {
+  /// Whoever sets it first decides: the executor starts the attempt, or the host revokes it.
+  std::atomic<bool> is_claimed = false;
+  std::atomic<bool> is_cancelled = false; ///< The host has committed an outcome, and needs no result.
+  std::atomic<bool> is_orphaned = false;  ///< The host has stopped.
+};
+
 /// Must end in an `effect_result` task, or in `processor::on_effect_lost`.
 struct effect_job {
   durable_id actor;
   std::string row;
   effect_row content;
   std::shared_ptr<const host_context> context;
-  /// Whoever sets it first decides: the executor starts the attempt, or the host revokes it.
-  std::shared_ptr<std::atomic<bool>> is_claimed;
+  std::shared_ptr<attempt_flags> flags;
+  effect_gate::permit permit;
 };
 
 /// Each completion handler must run once, on the host's thread, unless the host stops first.

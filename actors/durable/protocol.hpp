@@ -116,16 +116,18 @@ struct resolve_request {
 };
 KOMMANDER_FIELDS(resolve_request, row, discard, fingerprint)
 
-/// Result of an effect handler. Routed by key, since the actor may have another host by now. The response is empty.
+/// Result of an effect handler. Routed by key, since the actor may have another host by now. The response is empty,
+/// except that a heartbeat gets an `actor_response`, with `not_found` if nobody needs the attempt any longer.
 struct effect_result {
   std::string row;
   std::string id;
   std::optional<std::string> last_error = {};       ///< Set if the attempt has failed, and may be retried.
-  std::uint64_t attempt = 0;                        ///< See `effect_row::attempts`.
+  std::uint64_t attempt = 0;                        ///< See `effect_row::attempt_id`.
   bool is_skipped = false;                          ///< True if the attempt never started.
   call_outcome outcome = {handler_kind::completed}; ///< Applies unless it has failed or was skipped.
+  bool is_heartbeat = false; ///< True if the attempt is still running, although its host has stopped.
 };
-KOMMANDER_FIELDS(effect_result, row, id, last_error, attempt, is_skipped, outcome)
+KOMMANDER_FIELDS(effect_result, row, id, last_error, attempt, is_skipped, outcome, is_heartbeat)
 
 /// A hang or a crash of application code. As a task, it suspends the actor. The response is an `actor_response`, with
 /// `not_found` if an operator has repaired the actor since.

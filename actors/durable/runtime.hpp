@@ -13,6 +13,7 @@
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/common/actor_metrics.hpp"
 #include "actors/durable/backlog.hpp"
+#include "actors/durable/effects/effect_gate.hpp"
 #include "actors/durable/release/release_gate.hpp"
 #include "actors/durable/tracer.hpp"
 #include "kommander/durable.hpp"
@@ -35,6 +36,7 @@ struct application {
   decltype(durable_options::history_sizes) history_sizes = {};
   std::shared_ptr<tracer> tracing = {}; ///< Null without a span sink.
   std::size_t cache_bytes = 0;          ///< For the activation caches of all hosts on the node.
+  std::shared_ptr<effect_gate> effect_dispatch = std::make_shared<effect_gate>();
 
   /// These return null if this release does not know the type or the message.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;

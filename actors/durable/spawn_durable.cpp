@@ -2,6 +2,8 @@
 #include <filesystem>
 #include <set>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/common/shared_value.hpp"
 #include "actors/durable/admin/http_routes.hpp"
 #include "actors/durable/admin/inspection.hpp"
@@ -34,6 +36,13 @@ std::size_t store_memory_bytes(std::size_t total) {
 /// Large, because the actors of a partition share their entries: on the same nodes, each doubling of the partitions costs
 /// a quarter of the rate or more.
 constexpr std::uint64_t default_split_bytes = std::uint64_t{1} << 30;
+
+/// After the grace period, the time for effects to notice their stop token, and for their results to commit.
+constexpr millis interruption_wait{2000};
+
+millis drain_timeout_of(const durable_options& options) {
+  return options.stop_grace_period + interruption_wait;
+}
 
 // The `check_…` functions throw a `failure`.
 void check_duration(const std::string& name, millis value, millis minimum, millis maximum) {
@@ -87,6 +96,9 @@ void check_effect(const std::string& name, const detail::effect_handler& handler
   if (policy.concurrency < 1 || policy.concurrency > (handler.blocks ? 1024U : 65'536U))
     throw invalid_argument(setting + "concurrency is " + std::to_string(policy.concurrency)
                            + ", but must be from 1 to 1024, or to 65536 if an actor serves the effect");
+  if (auto is_valid = policy.rate == 0 || (policy.rate >= 0.001 && policy.rate <= 1e6); !is_valid)
+    throw invalid_argument(fmt::format("{}rate is {}, but must be from 0.001 to 1000000 per second, or 0 for no limit",
+                                       setting, policy.rate));
   if (policy.ordered && policy.attempts != 0)
     throw invalid_argument(setting + "attempts is " + std::to_string(policy.attempts)
                            + ", but an ordered effect must end for certain before the next starts: leave it at 0, and "
@@ -106,6 +118,7 @@ void check_options(const durable_options& options, const std::vector<detail::dur
   check_duration("durable_options::timeout", options.timeout, request_timeout_min, request_timeout_max);
   check_duration("durable_options::handler_timeout", options.handler_timeout, supervisor::tick_interval,
                  std::chrono::seconds{25});
+  check_duration("durable_options::stop_grace_period", options.stop_grace_period, millis{0}, std::chrono::hours{1});
   if (options.suspension_threshold < 1 || options.suspension_threshold > 100)
     throw invalid_argument("durable_options::suspension_threshold is " + std::to_string(options.suspension_threshold)
                            + ", but must be from 1 to 100");
@@ -188,6 +201,12 @@ public:
     parts.component_reports.push_back(make_report(app_, counters_, store_, options_.release));
     parts.component_reports.push_back(options_.report);
     parts.confine = confinement(options_.offers);
+    parts.drain_timeout = drain_timeout_of(options_);
+    parts.drain = [gate = app_->effect_dispatch, grace_period = options_.stop_grace_period](millis elapsed) {
+      if (elapsed >= grace_period)
+        gate->end_grace_period();
+      return gate->drain();
+    };
     parts.audit_worker = [user_audit = std::move(parts.audit_worker)](const worker_request& request) {
       if (auto text = audit_metadata(request); !text.empty())
         return text;
@@ -338,6 +357,7 @@ durable_node service::start_durable_types(std::vector<detail::durable_type> type
   start_with({durable::host_name, true}, [&](raft_parts parts, const store_options& store) -> failure_or<raft_actor> {
     if (!option("store-memory-bytes").empty())
       options.memory_bytes = store.memory_bytes;
+    drain_timeout_ = std::chrono::ceil<std::chrono::seconds>(durable::drain_timeout_of(options));
     auto node = spawn_durable_from(system(), config(), std::move(parts), std::move(types), std::move(options));
     if (!node)
       return node.error();

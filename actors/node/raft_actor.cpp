@@ -31,7 +31,9 @@ public:
       members_{node_, std::move(parts.net)},
       replicas_{node_, parts, logs_, shared_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
       helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.reports)},
-      restart_{node_, logs_, leadership_, *shared_.stops, parts.has_tried_restart} {}
+      restart_{node_, logs_, leadership_, *shared_.stops, parts.has_tried_restart} {
+    shutdown_.set_drain(std::move(parts.drain), parts.drain_timeout);
+  }
 
   const char* name() const override {
     return "kommander.raft";

@@ -70,6 +70,8 @@ struct node_parts : node_environment {
   std::vector<event_listener> listeners;
   discovery_ptr discovery; ///< Sends `contacts_found`; stopped by the node. May be null.
   std::vector<std::function<application_report()>> reports;
+  decltype(raft_parts::drain) drain;
+  std::chrono::milliseconds drain_timeout{0};
   std::shared_ptr<wal> log;
   std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
   transport_ptr net;                                     ///< Running transport.

@@ -1,7 +1,8 @@
 /// A node's graceful shutdown sequence, and the time budget of each step.
 ///
-/// The node first transfers its leaderships while everything is still running. It then stops the partitions (which
-/// respond to their callers and wait for their writes), the log, and finally the links.
+/// The node first waits for the application's work in progress, and transfers its leaderships, while everything is still
+/// running. It then stops the partitions (which respond to their callers and wait for their writes), the log, and finally
+/// the links.
 #pragma once
 
 #include "actors/node/member_links.hpp"
@@ -11,7 +12,7 @@ namespace kommander {
 
 class shutdown_sequence {
 public:
-  /// Shutdown timeout. When it expires, the node logs what is still running and exits without waiting.
+  /// Shutdown timeout, from the end of the drain. When it expires, the node logs what is still running and exits without waiting.
   static constexpr std::chrono::milliseconds shutdown_timeout{4000};
   /// Share of that time for leadership transfers.
   static constexpr std::chrono::milliseconds transfers_timeout{2500};
@@ -31,6 +32,12 @@ public:
       members_{members},
       stop_services_{std::move(stop_services)} {}
 
+  /// See `raft_parts::drain`.
+  void set_drain(decltype(raft_parts::drain) drain, std::chrono::milliseconds timeout) {
+    drain_ = std::move(drain);
+    drain_timeout_ = timeout;
+  }
+
   caf::result<operation_result> on_stop() {
     auto promise = node_.promise<operation_result>();
     stop_promises_.push_back(promise);
@@ -42,16 +49,14 @@ public:
   void begin_stop(caf::error reason = {}) {
     if (reason)
       exit_reason_ = std::move(reason);
-    if (!node_.is_running() || stop_deadline_ != time_point{})
+    if (!node_.is_running() || stop_requested_at_)
       return;
     node_.logger->info("shutting down");
     keep_alive_ = node_.actor->ctrl(); // the sender of an exit message may release the last handle at once
-    stop_deadline_ = node_.now() + shutdown_timeout;
-    last_transfer_at_ = node_.now();
-    for (const auto& [id, partition] : replicas_.running())
-      if (leadership_.leads(id))
-        partitions_to_transfer_.push_back(id);
-    transfer_next();
+    stop_requested_at_ = node_.now();
+    if (is_drained())
+      return begin_transfers();
+    node_.logger->info("waiting up to {} ms for work in progress", drain_timeout_.count());
   }
 
   /// Call when a monitored actor has exited.
@@ -71,6 +76,8 @@ public:
 
   /// Abandons the transfers if other nodes do not respond, and exits once the shutdown deadline has passed.
   void tick() {
+    if (stop_requested_at_ && stop_deadline_ == time_point{} && is_drained())
+      begin_transfers();
     if (stop_deadline_ == time_point{} || node_.phase == node_phase::ended)
       return;
     if (node_.is_running())
@@ -90,10 +97,34 @@ public:
     for (auto& promise : stop_promises_)
       promise.deliver(operation_result{stop_failure_.empty() ? status::success : status::errored, stop_failure_});
     stop_promises_.clear();
+    drain_ = nullptr;
     keep_alive_.reset();
   }
 
 private:
+  /// True if the node has nothing more to wait for.
+  bool is_drained() try {
+    auto elapsed = std::chrono::floor<std::chrono::milliseconds>(node_.now() - *stop_requested_at_);
+    if (!drain_ || drain_(elapsed))
+      return true;
+    if (elapsed < drain_timeout_)
+      return false;
+    node_.logger->warn("work in progress has not finished within {} ms, and is abandoned", drain_timeout_.count());
+    return true;
+  } catch (...) {
+    node_.logger->error("raft_parts::drain has thrown an exception, so the node stops at once");
+    return true;
+  }
+
+  void begin_transfers() {
+    stop_deadline_ = node_.now() + shutdown_timeout;
+    last_transfer_at_ = node_.now();
+    for (const auto& [id, partition] : replicas_.running())
+      if (leadership_.leads(id))
+        partitions_to_transfer_.push_back(id);
+    transfer_next();
+  }
+
   /// Partition 0 goes last, because the others need its map.
   void transfer_next() {
     while (active_transfers_ < concurrent_transfers_max && !partitions_to_transfer_.empty()) {
@@ -150,11 +181,14 @@ private:
   log_actors& logs_;
   member_links& members_;
   std::function<void()> stop_services_;
+  decltype(raft_parts::drain) drain_;
+  std::chrono::milliseconds drain_timeout_{0};
   std::vector<operation_promise> stop_promises_;
   std::string stop_failure_;
   caf::error exit_reason_;
-  caf::strong_actor_ptr keep_alive_;                 ///< Keeps the raft actor alive during shutdown.
-  time_point stop_deadline_{};                       ///< 0: no stop was requested.
+  caf::strong_actor_ptr keep_alive_; ///< Keeps the raft actor alive during shutdown.
+  std::optional<time_point> stop_requested_at_;
+  time_point stop_deadline_{};                       ///< 0 until the drain has ended.
   std::vector<partition_id> partitions_to_transfer_; ///< Leaderships still to be transferred.
   std::size_t active_transfers_ = 0;                 ///< Number of transfers in progress.
   time_point last_transfer_at_{};                    ///< When the last transfer finished.

@@ -484,6 +484,8 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   node.reports = std::move(parts.component_reports);
   node.reports.push_back(std::move(parts.report));
   std::erase(node.reports, nullptr);
+  node.drain = std::move(parts.drain);
+  node.drain_timeout = parts.drain_timeout;
   node.clocks = std::move(parts.clocks);
   if (!node.clocks && is_real_time(system.clock()))
     node.clocks = read_system_clocks;

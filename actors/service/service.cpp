@@ -208,7 +208,8 @@ private:
     if (!node_ || std::exchange(was_signalled_, true))
       return;
     // SIGALRM kills the process if the shutdown hangs. That is safe: the log is always consistent.
-    ::alarm(static_cast<unsigned>(stop_timeout_.count()));
+    if (stop_timeout_.count() > 0)
+      ::alarm(static_cast<unsigned>((drain_timeout_ + stop_timeout_).count()));
     stop_node();
     ::alarm(static_cast<unsigned>(stop_timeout_.count()));
   }

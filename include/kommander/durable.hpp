@@ -137,6 +137,13 @@ struct unknown {
   std::string id; ///< The `effect_info::id` of all attempts, by which to look them up or undo them. Empty for an ask.
 };
 
+/// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
+/// Keys are scoped to one actor. Reusing a key with a different message fails with `key_conflict`. For an effect, it is
+/// the id by which the external service deduplicates.
+struct idempotency_key {
+  std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
+};
+
 /// Throw this in a read to make the caller wait. The read runs again after the actor has changed. In any other handler it
 /// is a bug.
 struct not_yet {};
@@ -248,15 +255,18 @@ public:
   /// Schedules an external call, such as a payment, which the handler from `durable_options::on_effect` makes after the
   /// commit. It ends in one `completed`, `rejected` or `unknown`. Throws if this node has no such handler, or if that
   /// returns a value and this actor does not handle `completed`.
+  ///
+  /// `key`, such as an order number, replaces the random `effect_info::id`. It stays the same if a handler runs again after
+  /// a restore. Only the service deduplicates by it: each `emit` is a call of its own.
   template <class Effect>
-  void emit(const Effect& effect) {
-    current().emit(std::nullopt, detail::pack(effect), typeid(Effect));
+  void emit(const Effect& effect, const std::optional<idempotency_key>& key = {}) {
+    emit_effect(std::nullopt, effect, key);
   }
 
   /// Emits an effect with a name for `cancel`. Throws if a timer or a pending effect has that name, or if the effect is ordered.
   template <class Effect>
-  void emit(std::string_view name, const Effect& effect) {
-    current().emit(name, detail::pack(effect), typeid(Effect));
+  void emit(std::string_view name, const Effect& effect, const std::optional<idempotency_key>& key = {}) {
+    emit_effect(name, effect, key);
   }
 
   /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
@@ -277,6 +287,13 @@ private:
   void set_timer(std::string_view name, detail::timer_schedule::form is, std::chrono::duration<double, std::milli> when,
                  const Message& message) {
     current().set_timer(name, {is, detail::bounded_delay(when)}, detail::pack(message), typeid(Message));
+  }
+
+  template <class Effect>
+  void emit_effect(std::optional<std::string_view> name, const Effect& effect,
+                   const std::optional<idempotency_key>& key) {
+    current().emit(name, key ? std::optional<std::string_view>{key->text} : std::nullopt, detail::pack(effect),
+                   typeid(Effect));
   }
 
   std::atomic<detail::invocation*> invocation_ = nullptr;
@@ -617,6 +634,9 @@ struct durable_options {
   std::map<std::string, std::size_t, std::less<>> history_sizes = {};
   /// Receives the spans of traced requests; usually `opentelemetry_sink()`. Without it, a node only passes traces on.
   span_sink on_spans = {};
+  /// How long a stopping node waits for its running effects, 0 to 1 h. It then signals their `effect_info::stop_token`, and
+  /// waits 2 s more. A service manager must allow this time plus 12 s before it kills the process.
+  std::chrono::milliseconds stop_grace_period{15'000};
 
   /// Records the last `entries` inputs of each actor of `T` with their time, sender, content and outcome
   /// (include/reference/durable-operations.md). 0 to 1,000, or `spawn_durable` fails. By default, a type keeps no history.
@@ -667,12 +687,6 @@ struct durable_options {
 /// last reference or its node; later requests fail with `stopping`. See include/reference/durable-actors.md.
 template <class T>
 using durable_handle = typename detail::handle_of<T>::type;
-
-/// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
-/// Keys are scoped to one actor. Reusing a key with a different message fails with `key_conflict`.
-struct idempotency_key {
-  std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
-};
 
 /// A running watch. Destroying the last copy cancels it, and waits for a listener call on another thread to return.
 using durable_watch = std::shared_ptr<void>;

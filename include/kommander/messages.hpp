@@ -387,7 +387,8 @@ struct membership_result {
 /// progress, or with `snapshot_required` if no state machine can export the data it needs. See also `join_progress`.
 struct wait_for_join {};
 
-/// Stops all partitions, completes pending requests, closes the log and the transport, and then responds.
+/// Waits for `raft_parts::drain`, such as the running effects of durable actors. Then stops all partitions, completes
+/// pending requests, closes the log and the transport, and responds.
 struct stop {};
 
 /// Response to a request that returns only a status.

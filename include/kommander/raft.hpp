@@ -224,6 +224,10 @@ struct raft_parts {
   /// Further functions like `report`, such as that of durable actors. Each has its own thread, so one that blocks hides
   /// no other. Their results precede that of `report`.
   std::vector<std::function<application_report()>> component_reports = {};
+  /// Optional. Lets work in progress finish before a planned stop. The node keeps serving, and calls it on every tick with
+  /// the time since the `stop`, until it returns true or `drain_timeout` has passed. It must not block. Throwing counts as true.
+  std::function<bool(std::chrono::milliseconds elapsed)> drain = {};
+  std::chrono::milliseconds drain_timeout{0}; ///< Limit on that wait. With 0, the node does not wait.
 };
 
 /// Starts a node whose `machine` receives the committed entries of all partitions. The log and port are open on return.

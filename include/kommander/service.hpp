@@ -42,7 +42,7 @@ struct service_definition {
   /// True if the log goes to standard output instead of standard error, without `--log-file`.
   bool logs_to_stdout = false;
   /// After a stop signal, the time limit for stopping the node, and again for the rest of the program. SIGALRM then ends
-  /// the process, which loses no acknowledged data. 0: no limit.
+  /// the process, which loses no acknowledged data. The wait for running effects does not count. 0: no limit.
   std::chrono::seconds stop_timeout{5};
   /// Called before the actor system starts, for example to add message types or to tune the scheduler.
   std::function<void(caf::actor_system_config&)> configure = {};
@@ -93,7 +93,8 @@ public:
   virtual void serve(const std::function<void()>& on_sigusr1 = {}) = 0;
 
 protected:
-  std::string version_; ///< The value of `service_definition::version`.
+  std::string version_;                   ///< The value of `service_definition::version`.
+  std::chrono::seconds drain_timeout_{0}; ///< Extends the node's `stop_timeout`. Set it in the `spawner`.
 
 private:
   /// Ends the program with the result of `--check-schema` or `--update-schema`, if one is given.

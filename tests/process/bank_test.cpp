@@ -318,6 +318,19 @@ CAF_TEST(health names what was running when a node is killed again and again) {
   });
 }
 
+CAF_TEST(SIGTERM waits for an effect that outlasts the stop timeout and commits its result) {
+  with_cluster({.nodes = 1, .partitions = 1, .application = KOMMANDER_FAULTY_BANK}, [](cluster& servers, client&) {
+    customers load{servers, false};
+    load.insist("slow mail", deposit{1});
+    CAF_CHECK(eventually([&] { return contains(servers.output_of(0), "sending a slow mail"); }));
+    CAF_CHECK((servers.terminate(0) == ending{0, 0}));
+    CAF_CHECK(contains(servers.output_of(0), "to slow mail: 1 cents"));
+    servers.start(0);
+    load.insist("slow mail", get_funds{});
+    CAF_CHECK_EQUAL(call(load.bank.inspector(), count_actors{}).value().types.at(0).effects, 0U);
+  });
+}
+
 CAF_TEST(the bank keeps each cent through kills and a pause and a split) {
   with_bank({}, [](cluster& servers, client& user, customers& load) {
     auto victim = user.leader_of(1, 0).node;

@@ -67,6 +67,10 @@ void run(kommander::service& app) {
   options.suspension_threshold = 6;
   options.on_effect<mail>([](const mail& news, const kommander::effect_info& about) {
     fail(about.actor.name);
+    if (about.actor.name == "slow mail") {
+      std::cout << "sending a slow mail" << std::endl;
+      std::this_thread::sleep_for(kommander::service_definition{}.stop_timeout + std::chrono::seconds{2});
+    }
     std::cout << "mail " + about.id + " to " + about.actor.name + ": " + std::to_string(news.cents) + " cents\n"
               << std::flush;
   });

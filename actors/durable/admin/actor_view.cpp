@@ -100,7 +100,7 @@ struct item_builder {
   void add(const effect_row& x) {
     set_message(x.effect, std::nullopt);
     std::tie(item.name, item.id, item.error, item.attempts, item.time) =
-      std::tie(x.name, x.id, x.last_error, x.failures, x.time);
+      std::tie(x.name, x.external_id(), x.last_error, x.failures, x.time);
     item.status = x.outcome ? "ended" : x.is_dispatched ? "running" : stored.deadline ? "retrying" : "queued";
     if (item.status == "retrying")
       item.due = std::chrono::floor<millis>(*stored.deadline);

@@ -1,5 +1,6 @@
 #include "actors/durable/effects/effect_executor.hpp"
 
+#include "actors/durable/effects/fair_queue.hpp"
 #include "actors/durable/handler/handler_invoker.hpp"
 #include "actors/durable/host_calls.hpp"
 
@@ -9,7 +10,7 @@ namespace {
 
 using executor_actor = cafx::typed<void(local_task)>;
 
-constexpr int report_attempts_max = 10;
+constexpr int report_attempts_max = 30;
 constexpr millis report_retry_delay{100};
 
 /// Per-host limits on reports. The in-flight limit leaves the host capacity for other tasks, but fills its window for
@@ -19,8 +20,12 @@ constexpr std::size_t inflight_reports_max = 512, queued_reports_max = 65'536;
 /// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
 constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;
 
-/// Revoked attempts leave a queue this often, so that they are given back before a new host counts them as lost.
-constexpr millis revocation_sweep_interval{500};
+/// How often the executor gives back revoked attempts, sends heartbeats and signals stop tokens. A new host waits several
+/// times as long before it counts an attempt as lost.
+constexpr millis sweep_interval{500};
+
+/// A rate limit makes up for timers that are this late.
+constexpr millis rate_tolerance{10};
 
 /// Keeps a few effects that always hang from using up `hung_calls_max`.
 constexpr std::ptrdiff_t hung_calls_per_effect_max = 3;
@@ -62,6 +67,7 @@ public:
     : executor_actor::base{config},
       node_{std::move(node)},
       supervision_{app->supervision},
+      gate_{app->effect_dispatch},
       counters_{std::move(counters)},
       threads_{std::move(threads)},
       port_{std::move(port)} {
@@ -81,6 +87,10 @@ public:
 
   /// A pending message keeps this object alive, and it must not keep the application's handles.
   void on_exit() override {
+    for (const auto& each : types_)
+      for (const auto& call : each.second.running)
+        interrupted_.push_back(call.second.stop);
+    signal_interrupted();
     types_.clear();
     reports_.clear();
   }
@@ -88,59 +98,160 @@ public:
   void submit(effect_job job, caf::actor_addr host) {
     auto& type = types_.at(job.content.effect.type);
     attempt next{std::move(job), std::move(host)};
-    if (type.waiting_bytes + next.weight() > waiting_effect_bytes_max)
+    if (next.job.flags->is_claimed || !type.waiting.has_space_for(next))
       return skip_attempt(type, next);
-    type.waiting_bytes += next.weight();
-    type.waiting.push_back(std::move(next));
+    type.waiting.push(std::move(next));
     advance(type);
   }
 
 private:
+  using time_point = caf::actor_clock::time_point;
+
   struct attempt {
     effect_job job;
     caf::actor_addr host;
-    caf::actor_clock::time_point deadline = {};
+    time_point deadline = {};
     span_ptr span = {};
+    std::stop_source stop{std::nostopstate};
+    bool awaits_heartbeat_response = false;
+
+    [[nodiscard]] const durable_id& owner() const noexcept {
+      return job.actor;
+    }
 
     [[nodiscard]] std::size_t weight() const noexcept {
       return job.content.effect.payload.size() + effect_overhead_bytes;
+    }
+
+    [[nodiscard]] effect_result empty_result() const {
+      return {.row = job.row, .id = job.content.id, .attempt = job.content.attempt_id};
     }
   };
 
   struct effect_type {
     std::shared_ptr<const detail::effect_handler> handler;
-    std::deque<attempt> waiting;
-    std::size_t waiting_bytes = 0;
+    fair_queue<attempt> waiting{waiting_effect_bytes_max};
     std::map<std::uint64_t, attempt> running; ///< By call number, and so by deadline.
     std::map<std::uint64_t, attempt> hung;    ///< Timed out, but still on their threads.
-    bool has_wakeup = false;
+    time_point next_start = {};               ///< By the rate limit.
+    time_point next_sweep = {};
+    std::set<time_point> wakeups;
+  };
+
+  struct report {
+    effect_result content;
+    effect_gate::permit permit = {};
+    std::function<void(const failure_or<bytes>&)> on_response = {};
   };
 
   struct report_queue {
     std::size_t inflight = 0;
-    std::deque<effect_result> waiting;
+    std::deque<report> waiting;
   };
 
+  static bool has_free_slot(const effect_type& type) {
+    return type.running.size() < type.handler->policy.concurrency;
+  }
+
   void advance(effect_type& type) {
-    for (; !type.waiting.empty() && type.running.size() < type.handler->policy.concurrency; type.waiting.pop_front()) {
-      type.waiting_bytes -= type.waiting.front().weight();
-      start_attempt(type, std::move(type.waiting.front()));
+    while (!type.waiting.empty() && has_free_slot(type) && type.next_start <= clock().now())
+      start_attempt(type, type.waiting.pop());
+    if (type.waiting.empty() && type.running.empty())
+      return;
+    auto due = type.next_sweep;
+    if (!type.running.empty())
+      due = std::min(due, type.running.begin()->second.deadline);
+    if (!type.waiting.empty() && has_free_slot(type))
+      due = std::min(due, type.next_start);
+    wake_at(type, due);
+  }
+
+  /// CAF cannot cancel timers, so this sets one only if no pending one comes in time.
+  void wake_at(effect_type& type, time_point due) {
+    if (!type.wakeups.empty() && *type.wakeups.begin() <= due)
+      return;
+    type.wakeups.insert(due);
+    auto now = clock().now();
+    delayed_send(this, std::chrono::ceil<millis>(std::max(due, now + millis{1}) - now), local_task{[this, &type, due] {
+                   type.wakeups.erase(due);
+                   on_wakeup(type);
+                 }});
+  }
+
+  void on_wakeup(effect_type& type) {
+    expire_attempts(type);
+    if (auto now = clock().now(); type.next_sweep <= now) {
+      type.next_sweep = now + sweep_interval;
+      sweep(type);
     }
-    // CAF cannot cancel timers, so all attempts of a type share one.
-    if (!type.running.empty() && !std::exchange(type.has_wakeup, true))
-      delayed_send(this,
-                   std::clamp(std::chrono::ceil<millis>(type.running.begin()->second.deadline - clock().now()),
-                              millis{1}, revocation_sweep_interval),
-                   local_task{[this, &type] { expire_attempts(type); }});
+    signal_interrupted();
+    advance(type);
+  }
+
+  void sweep(effect_type& type) {
+    auto is_stopping = gate_->is_closed();
+    auto may_not_start = [is_stopping](const attempt& each) { return is_stopping || each.job.flags->is_claimed; };
+    for (const auto& each : type.waiting.extract_if(may_not_start))
+      skip_attempt(type, each);
+    for (auto& [call, each] : type.running) {
+      if (each.job.flags->is_cancelled || gate_->is_grace_period_over())
+        interrupt(each);
+      if (each.job.flags->is_orphaned && !each.awaits_heartbeat_response)
+        send_heartbeat(type, call, each);
+    }
+  }
+
+  /// Keeps the next host from repeating an attempt after a leader transfer, a split or a merge.
+  void send_heartbeat(effect_type& type, std::uint64_t call, attempt& running) {
+    report heartbeat{running.empty_result()};
+    heartbeat.content.is_heartbeat = true;
+    heartbeat.on_response = [this, &type, call](const failure_or<bytes>& response) {
+      auto found = type.running.find(call);
+      if (found == type.running.end())
+        return;
+      found->second.awaits_heartbeat_response = false;
+      auto verdict = response ? decode<actor_response>(*response) : response.error();
+      if (verdict && verdict->code == status::not_found)
+        found->second.job.flags->is_cancelled = true;
+    };
+    running.awaits_heartbeat_response = true;
+    queue_report(running.host, std::move(heartbeat));
+  }
+
+  void interrupt(const attempt& running) {
+    if (!running.stop.stop_requested())
+      interrupted_.push_back(running.stop);
+  }
+
+  /// On the pool if possible, because a token runs the application's callbacks, which may block.
+  void signal_interrupted() {
+    if (interrupted_.empty())
+      return;
+    auto signal = [sources = std::exchange(interrupted_, {})] {
+      for (auto each : sources)
+        each.request_stop();
+    };
+    if (!threads_->submit({.key = {}, .run = signal}))
+      signal();
   }
 
   /// Returns the log time, unless the job may not start.
   std::optional<millis> claim(const effect_job& job) const try {
     auto now = time_of(job.context->now());
     auto is_held = supervision_->is_exhausted() || supervision_->find_suspension(job.actor, job.content.effect.type);
-    return is_held || job.is_claimed->exchange(true) ? std::nullopt : std::optional{now};
+    if (is_held || gate_->is_closed() || job.flags->is_claimed.exchange(true))
+      return std::nullopt;
+    return now;
   } catch (const run_aborted&) { // its host has stopped
     return std::nullopt;
+  }
+
+  void apply_rate_limit(effect_type& type) {
+    auto rate = type.handler->policy.rate;
+    if (rate == 0)
+      return;
+    auto interval = std::chrono::ceil<time_point::duration>(std::chrono::duration<double>{1 / rate});
+    type.next_start = std::max(type.next_start, clock().now() - rate_tolerance) + interval;
   }
 
   void start_attempt(effect_type& type, attempt next) {
@@ -162,8 +273,11 @@ private:
       content.trace.flags &= trace_context::random_flag;
     if (const auto& tracing = next.job.context->app->tracing)
       next.span = tracing->begin(content.trace, span_kind::effect, next.job.actor, content.effect.type, *now);
-    effect_info info{content.id, next.job.actor, content.failures, content.sequence, policy.timeout};
+    apply_rate_limit(type);
+    effect_info info{content.external_id(), next.job.actor, content.failures, content.sequence, policy.timeout};
     info.traceparent = content.trace.traceparent();
+    next.stop = std::stop_source{};
+    info.stop_token = next.stop.get_token();
     next.deadline = clock().now() + policy.timeout;
     type.running.emplace(++last_call_, std::move(next));
     detail::effect_callback on_done = [this, owner = &type, port = port_,
@@ -197,24 +311,16 @@ private:
   }
 
   void expire_attempts(effect_type& type) {
-    type.has_wakeup = false;
-    std::erase_if(type.waiting, [&](const attempt& each) {
-      if (!*each.job.is_claimed)
-        return false;
-      type.waiting_bytes -= each.weight();
-      skip_attempt(type, each);
-      return true;
-    });
     while (!type.running.empty() && type.running.begin()->second.deadline <= clock().now()) {
       auto late = type.running.extract(type.running.begin());
       measure(type, late.mapped(), metric_outcome::unknown);
       report_result(late.mapped(),
                     failure{status::errored, "the attempt has exceeded its timeout of "
                                                + std::to_string(type.handler->policy.timeout.count()) + " ms"});
+      interrupt(late.mapped());
       if (type.handler->blocks)
         publish_hung(type, type.hung.insert(std::move(late)).position->second.job.content.effect.type);
     }
-    advance(type);
   }
 
   void measure(const effect_type& type, const attempt& ended, metric_outcome result) {
@@ -229,10 +335,12 @@ private:
 
   /// Giving the attempt back costs an entry, which pays only if attempts are limited.
   void skip_attempt(const effect_type& type, const attempt& unused) {
-    effect_result report{
-      .row = unused.job.row, .id = unused.job.content.id, .attempt = unused.job.content.attempts, .is_skipped = true};
-    type.handler->policy.attempts != 0 ? queue_report(unused.host, std::move(report))
-                                       : drop_report(unused.host, report);
+    report skipped{unused.empty_result(), unused.job.permit};
+    skipped.content.is_skipped = true;
+    if (type.handler->policy.attempts != 0)
+      queue_report(unused.host, std::move(skipped));
+    else
+      drop_report(unused.host, skipped);
   }
 
   void report_result(attempt& ended, const failure_or<bytes>& result) {
@@ -241,43 +349,49 @@ private:
       span->outcome = to_string(result ? status::success : is_rejected ? status::rejected : status::errored);
       ended.job.context->app->tracing->finish(std::move(span));
     }
-    effect_result report{.row = ended.job.row, .id = ended.job.content.id, .attempt = ended.job.content.attempts};
+    auto content = ended.empty_result();
     if (is_rejected)
-      report.outcome = {handler_kind::rejected, truncate_reason(result.error().message)};
+      content.outcome = {handler_kind::rejected, truncate_reason(result.error().message)};
     else if (!result)
-      report.last_error = truncate_reason(result.error().message);
+      content.last_error = truncate_reason(result.error().message);
     else if (auto error =
                check_size("the effect has succeeded, but its result", result->size(), durable_message_bytes_max))
-      report.outcome = {handler_kind::unknown, error->message};
+      content.outcome = {handler_kind::unknown, error->message};
     else
-      report.outcome.value = *result;
-    queue_report(ended.host, std::move(report));
+      content.outcome.value = *result;
+    queue_report(ended.host, {std::move(content), std::move(ended.job.permit)}); // a hung call must not delay a stop
   }
 
-  static void drop_report(const caf::actor_addr& host, const effect_result& report) {
+  static void drop_report(const caf::actor_addr& host, const report& dropped) {
+    const auto& content = dropped.content;
+    if (content.is_heartbeat)
+      return dropped.on_response(failure{status::errored, "the heartbeat has not reached a host"});
     if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(host))
-      cafx::enqueue(alive, nullptr, caf::make_message(effect_lost{report.row, report.id, report.attempt}), nullptr);
+      cafx::enqueue(alive, nullptr, caf::make_message(effect_lost{content.row, content.id, content.attempt}), nullptr);
   }
 
-  void queue_report(const caf::actor_addr& host, effect_result report) {
+  void queue_report(const caf::actor_addr& host, report next) {
     if (auto& queue = reports_[host]; queue.inflight < inflight_reports_max) {
       ++queue.inflight;
-      send_report(host, report, 1);
+      send_report(host, next, 1);
     } else if (queue.waiting.size() < queued_reports_max) {
-      queue.waiting.push_back(std::move(report));
+      queue.waiting.push_back(std::move(next));
     } else {
-      drop_report(host, report);
+      drop_report(host, next);
     }
   }
 
   /// Routes by key, because the actor may have another host by now.
-  void send_report(const caf::actor_addr& host, const effect_result& report, int tries) {
+  void send_report(const caf::actor_addr& host, const report& sent, int tries) {
     auto on_done = [=, this](const failure_or<bytes>& response) {
-      if (!response && tries < report_attempts_max)
-        return void(
-          delayed_send(this, report_retry_delay, local_task{[=, this] { send_report(host, report, tries + 1); }}));
+      if (!response && tries < report_attempts_max) {
+        delayed_send(this, report_retry_delay, local_task{[=, this] { send_report(host, sent, tries + 1); }});
+        return;
+      }
       if (!response)
-        drop_report(host, report);
+        drop_report(host, sent);
+      else if (sent.on_response)
+        sent.on_response(response);
       if (auto& queue = reports_.at(host); !queue.waiting.empty()) {
         send_report(host, queue.waiting.front(), 1);
         queue.waiting.pop_front();
@@ -285,17 +399,20 @@ private:
         reports_.erase(host);
       }
     };
+    auto key_hash = hash_of(parse_name(sent.content.row)->actor);
     if (auto alive = caf::actor_cast<raft_actor>(node_))
-      call_host(*this, alive, hash_of(parse_name(report.row)->actor), encode(host_task{report}), {}, on_done);
+      call_host(*this, alive, key_hash, encode(host_task{sent.content}), {}, on_done);
   }
 
   caf::actor_addr node_;
   std::shared_ptr<supervisor> supervision_;
+  std::shared_ptr<const effect_gate> gate_;
   std::shared_ptr<host_metrics> counters_;
   std::shared_ptr<blocking_pool> threads_;
   std::shared_ptr<executor_port> port_;
   std::map<std::string, effect_type> types_;
   std::map<caf::actor_addr, report_queue> reports_; ///< By the host that has submitted the job.
+  std::vector<std::stop_source> interrupted_;       ///< Not signalled yet.
   std::uint64_t last_call_ = 0;
 };
 

@@ -8,6 +8,9 @@ namespace {
 /// Delay from a commit until its effects are retried, in case their host has stopped.
 constexpr millis effect_retry_delay = std::chrono::seconds{2};
 
+/// How long a new host waits for a heartbeat or the result of an attempt that an earlier host has dispatched.
+constexpr millis attempt_lease = std::chrono::seconds{3};
+
 bool is_used_up(const effect_policy& policy, std::uint64_t failures) {
   return policy.attempts != 0 && failures >= policy.attempts;
 }
@@ -21,6 +24,13 @@ call_outcome used_up_outcome(const effect_row& effect) {
 millis redispatch_deadline(const host_context& context, const effect_row& effect) {
   return context.backoff_deadline(effect_retry_delay, effect.attempts - std::min(effect.attempts, effect.failures + 1),
                                   std::chrono::minutes{1});
+}
+
+/// The jitter keeps effects that have failed together from hitting their service together again.
+millis retry_deadline(const host_context& context, const effect_policy& policy, std::uint64_t earlier_failures) {
+  auto delay = exponential_backoff(policy.backoff, earlier_failures, policy.backoff_max);
+  auto jitter = context.random() % static_cast<std::uint64_t>(delay.count() / 2 + 1);
+  return time_of(context.now()) + delay - millis{static_cast<millis::rep>(jitter)};
 }
 
 std::string successor_of(const std::string& row) {
@@ -56,10 +66,21 @@ void handler_invoker::add_effect(effect_row effect, post_commit_actions& actions
     rows_.change({effect_name_row(effect.incarnation, effect.name), encode(row)});
     ++record_.named_effects;
   }
-  dispatch_effect(row, std::move(effect), actions);
+  record_attempt(row, std::move(effect), actions);
 }
 
 void handler_invoker::dispatch_effect(const std::string& row, effect_row effect, post_commit_actions& actions) {
+  effect.attempt_id = context_.random();
+  record_attempt(row, std::move(effect), actions);
+}
+
+void handler_invoker::record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions) {
+  if (!post_commit_.permit)
+    post_commit_.permit = context_.app->effect_dispatch->try_enter();
+  if (!post_commit_.permit) {
+    effect.is_dispatched = false;
+    return rows_.put(row, encode(effect), now(), effect.failures != 0);
+  }
   const auto* handler = context_.app->find_effect(effect.effect.type);
   ++effect.attempts;
   auto deadline = redispatch_deadline(context_, effect);
@@ -85,7 +106,7 @@ void handler_invoker::release_name(effect_row& effect) {
 void handler_invoker::settle_effect(const std::string& row, effect_row& effect, call_outcome outcome,
                                     post_commit_actions& actions) {
   release_name(effect);
-  outcome.id = effect.id;
+  outcome.id = effect.external_id();
   outcome.sequence = effect.sequence;
   effect.outcome = std::move(outcome);
   rows_.put(row, encode(effect), now());
@@ -115,12 +136,16 @@ void actor_batch::retry_effect(const std::string& name, effect_row effect) {
     return;
   if (effect.outcome)
     return deliver_effect(name, std::move(effect));
+  if (context_.app->effect_dispatch->is_closed()) // it stays due
+    return;
   auto policy = context_.app->policy_of(effect.effect.type);
+  // The previous host's executor may still report. Losing the last attempt is final, so that one gets longer.
+  auto lease_end = job_.host_started_at + attempt_lease;
+  if (is_used_up(policy, effect.failures + 1))
+    lease_end += policy.timeout;
+  if (effect.is_dispatched && now() < lease_end)
+    return rows_.put(name, encode(effect), lease_end, effect.failures != 0);
   if (effect.is_dispatched && policy.attempts != 0) {
-    // The previous host's executor may still report, however long the attempt has been queued there.
-    auto grace = effect_retry_delay + (is_used_up(policy, effect.failures + 1) ? policy.timeout : millis{0});
-    if (now() < job_.host_started_at + grace)
-      return rows_.put(name, encode(effect), job_.host_started_at + grace, effect.failures != 0);
     ++effect.failures;
     effect.last_error = "its result was lost, as in a crash or a leader change";
   }
@@ -130,12 +155,27 @@ void actor_batch::retry_effect(const std::string& name, effect_row effect) {
   deliver_effect(name, std::move(effect));
 }
 
+actor_response actor_batch::renew_lease(const effect_result& heartbeat) {
+  auto stored = rows_.get(heartbeat.row);
+  auto effect = stored ? std::optional{decode_row<effect_row>(heartbeat.row, *stored->value)} : std::nullopt;
+  if (!effect || effect->id != heartbeat.id || effect->outcome) {
+    outcome_.needs_read_barrier = true; // a deposed leader may not have the row yet
+    return {status::not_found};
+  }
+  auto lease_end = now() + attempt_lease;
+  if (effect->is_dispatched && effect->attempt_id == heartbeat.attempt && stored->deadline < lease_end)
+    rows_.put(heartbeat.row, *stored->value, lease_end, stored->listed);
+  return {};
+}
+
 input_result actor_batch::handle(const effect_result& input) {
+  if (input.is_heartbeat)
+    return renew_lease(input);
   auto effect = rows_.load<effect_row>(input.row);
   if (!effect || effect->id != input.id)
     return {};
   auto is_final = !input.last_error && !input.is_skipped;
-  auto is_current = std::exchange(effect->is_dispatched, false) && effect->attempts == input.attempt;
+  auto is_current = std::exchange(effect->is_dispatched, false) && effect->attempt_id == input.attempt;
   // A newer attempt may be running. It could refute a rejection, or overtake the next ordered effect.
   if (!is_current
       && (!is_final || input.outcome.kind != handler_kind::completed || effect->outcome
@@ -144,7 +184,7 @@ input_result actor_batch::handle(const effect_result& input) {
   auto policy = context_.app->policy_of(effect->effect.type);
   auto retry_at = redispatch_deadline(context_, *effect);
   if (input.last_error) {
-    retry_at = context_.backoff_deadline(policy.backoff, effect->failures++, policy.backoff_max);
+    retry_at = retry_deadline(context_, policy, effect->failures++);
     effect->last_error = truncate_reason(*input.last_error);
   }
   if (!effect->outcome && (is_final || is_used_up(policy, effect->failures)))
@@ -207,7 +247,8 @@ bool actor_batch::try_emit_again(const dead_letter& dead) {
                         .time = now(),
                         .incarnation = dead.incarnation.value_or(0),
                         .sequence = dead.outcome->sequence,
-                        .trace = dead.trace},
+                        .trace = dead.trace,
+                        .attempt_id = context_.random()},
                        outcome_.post_commit);
   return true;
 }

@@ -159,6 +159,7 @@ private:
 
   // effects.cpp
   void retry_effect(const std::string& name, effect_row effect);
+  actor_response renew_lease(const effect_result& heartbeat);
   input_result handle(const effect_result& input);
   [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
   void deliver_effect(const std::string& name, effect_row effect);

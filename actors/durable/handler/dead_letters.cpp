@@ -14,7 +14,7 @@ std::string describe_problem_row(const row_name& row, const bytes& value) {
     case row_kind::channel: return "a message to " + describe_actor(row.peer());
     case row_kind::effect: { // the operator needs its id to rule out that an attempt has succeeded
       auto effect = decode<effect_row>(value);
-      return effect ? "the effect " + effect->effect.type + " with the id " + effect->id : "an effect";
+      return effect ? "the effect " + effect->effect.type + " with the id " + effect->external_id() : "an effect";
     }
     case row_kind::timer: return "a timer";
     default: return "a dead letter";

@@ -376,7 +376,8 @@ void handler_invoker::cancel(std::string_view name) {
   }
 }
 
-void handler_invoker::emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) {
+void handler_invoker::emit(std::optional<std::string_view> name, std::optional<std::string_view> key, packed effect,
+                           const std::type_info& identity) {
   const auto* handler = context_.app->find_effect(effect.type);
   const auto* type = context_.app->find(self().type);
   if (handler != nullptr)
@@ -401,6 +402,8 @@ void handler_invoker::emit(std::optional<std::string_view> name, packed effect, 
       throw std::logic_error{"a pending effect or a timer has the name \"" + std::string{*name}
                              + "\"; cancel it first, or use another name"};
   }
+  if (key)
+    throw_if_error(check_name("the idempotency key of the effect", *key));
   require_message_size("the effect ", effect);
   require_capacity(effect.payload.size());
   check_backlog(due_queue::effects, {effect.type, {}});
@@ -413,7 +416,8 @@ void handler_invoker::emit(std::optional<std::string_view> name, packed effect, 
                    .time = now(),
                    .name = std::string{name.value_or("")},
                    .incarnation = record_.incarnation,
-                   .trace = pass_trace()};
+                   .trace = pass_trace(),
+                   .key = std::string{key.value_or("")}};
   // Halved to fit a signed integer. It still rises, because this is the effect's second tick of the clock.
   added.sequence = static_cast<std::int64_t>(context_.now().time / 2);
   add_effect(std::move(added), staged_post_commit_);

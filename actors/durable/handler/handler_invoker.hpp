@@ -13,6 +13,7 @@ namespace kommander::durable {
 struct post_commit_actions {
   std::set<durable_id> receivers = {};            ///< Actors with messages waiting.
   std::map<std::string, effect_row> effects = {}; ///< By row name. One with an outcome must no longer start.
+  effect_gate::permit permit = {};                ///< Set if the run has dispatched an attempt.
 };
 
 /// Truncates to 1,024 bytes.
@@ -81,7 +82,7 @@ public:
   // effects.cpp
   /// Stores a new effect, and dispatches it unless it must wait for its predecessor.
   void add_effect(effect_row effect, post_commit_actions& actions);
-  /// Records the next attempt, which starts after the commit.
+  /// Records the next attempt, which starts after the commit. A stopping node leaves that to the next leader.
   void dispatch_effect(const std::string& row, effect_row effect, post_commit_actions& actions);
   /// Stores the effect's one outcome, frees its name, and makes it due for delivery.
   void settle_effect(const std::string& row, effect_row& effect, call_outcome outcome, post_commit_actions& actions);
@@ -104,7 +105,8 @@ private:
   void set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
                  const std::type_info& identity) override;
   void cancel(std::string_view name) override;
-  void emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) override;
+  void emit(std::optional<std::string_view> name, std::optional<std::string_view> key, packed effect,
+            const std::type_info& identity) override;
   void destroy() override;
   std::uint64_t new_table() override;
   void drop_table(std::uint64_t table) override;
@@ -127,6 +129,7 @@ private:
   [[nodiscard]] std::string timer_row_name(std::string_view name) const;
   [[nodiscard]] std::string effect_name_row(std::uint64_t incarnation, std::string_view name) const;
   [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
+  void record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions);
   void release_name(effect_row& effect);
 
   const host_context& context_;

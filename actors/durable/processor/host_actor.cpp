@@ -112,6 +112,9 @@ public:
 
   /// A pending message keeps this object alive, and it must not keep the store open.
   void on_exit() override {
+    if (core_)
+      for (auto& each : core_->abandon_effects())
+        resources_->submit_effect(std::move(each), address());
     if (auto resources = std::exchange(resources_, nullptr))
       resources->counters->add_host(worker_.partition, -1);
     jobs_.cancel();

@@ -70,7 +70,7 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
     return a->number == b->number && a->client_id == b->client_id;
   if (auto* a = std::get_if<effect_result>(&original), *b = std::get_if<effect_result>(&next);
       a != nullptr && b != nullptr)
-    return a->id == b->id && a->row == b->row && a->attempt == b->attempt;
+    return a->id == b->id && a->row == b->row && a->attempt == b->attempt && a->is_heartbeat == b->is_heartbeat;
   auto *a = std::get_if<inbox_input>(&original), *b = std::get_if<inbox_input>(&next);
   return a != nullptr && b != nullptr && a->content.envelopes.front().position == b->content.envelopes.front().position
          && a->content.sender == b->content.sender;

@@ -35,6 +35,16 @@ void processor::on_effect_lost(const std::string& row, const std::string& id, st
   effects_.remove(row, id, attempt);
 }
 
+std::vector<effect_job> processor::abandon_effects() {
+  auto jobs = std::exchange(io_.output.effects, {});
+  for (auto& each : jobs)
+    each.flags->is_claimed = true;
+  for (auto* actor : actors_.all_active())
+    for (auto& run : actor->finished)
+      std::ranges::move(effects_.abandon(*actor->id, run.outcome), std::back_inserter(jobs));
+  return jobs;
+}
+
 host_output processor::take_output() {
   if (startup_ != startup::disabled)
     pipeline_.poll();

@@ -33,6 +33,10 @@ public:
   /// An effect did not run, or its result did not reach a host. It is retried at its deadline.
   void on_effect_lost(const std::string& row, const std::string& id, std::uint64_t attempt);
 
+  /// Call it last. Returns the attempts that may be committed, but have not reached the executor. It must give them back,
+  /// or the next host would count them as lost.
+  std::vector<effect_job> abandon_effects();
+
   /// Starts all work that is ready. Call it after any task or completion, and at `host_output::wakeup`.
   host_output take_output();
 

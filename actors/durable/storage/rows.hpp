@@ -257,7 +257,7 @@ struct effect_row {
   packed effect;
   std::string id;
   millis time = {};           ///< When the handler emitted it.
-  std::uint64_t attempts = 0; ///< Identifies the latest attempt. It also counts those that never started.
+  std::uint64_t attempts = 0; ///< Also counts those that never started.
   std::uint64_t failures = 0;
   std::string last_error = {};
   std::string name = {}; ///< Empty once it has an outcome.
@@ -269,9 +269,18 @@ struct effect_row {
   bool is_dispatched = false;               ///< The latest attempt may have started, and has no result yet.
   std::optional<call_outcome> outcome = {}; ///< If set, only its delivery remains. The default kind delivers nothing.
   trace_context trace = {};
+  /// Identifies the latest attempt. It is random, because a host may give back one that it never saw committed. An attempt
+  /// that commits with its `emit` has 0, since `id` is new then.
+  std::uint64_t attempt_id = 0;
+  std::string key = {}; ///< From `emit`. Unlike `id`, it need not be unique.
+
+  /// Returns the id that the application and the service see.
+  [[nodiscard]] const std::string& external_id() const noexcept {
+    return key.empty() ? id : key;
+  }
 };
-KOMMANDER_FIELDS_AND_TRACE(effect_row, effect, id, time, attempts, failures, last_error, name, incarnation, sequence,
-                           is_awaited, needs_value, is_dispatched, outcome)
+KOMMANDER_FIELDS_AND_TAIL(effect_row, (trace, attempt_id, key), effect, id, time, attempts, failures, last_error, name,
+                          incarnation, sequence, is_awaited, needs_value, is_dispatched, outcome)
 
 /// A failed message from this actor or, before rules version 3, from one of its timers. A retry sends it to `receiver` again.
 struct dead_letter {

@@ -124,7 +124,7 @@ private:
 
   void record_effect(const std::string& name, const durable::effect_row& effect) {
     if (!stored_.contains(name)) {
-      calls.push_back({effect.effect, effect.name, effect.incarnation, std::nullopt, name, effect.id});
+      calls.push_back({effect.effect, effect.name, effect.incarnation, std::nullopt, name, effect.external_id()});
       if (!effect.outcome)
         effects.push_back({rows_.actor(), effect.effect});
     }

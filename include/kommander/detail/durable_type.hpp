@@ -64,7 +64,8 @@ public:
   virtual void set_timer(std::string_view name, timer_schedule schedule, packed message,
                          const std::type_info& identity) = 0;
   virtual void cancel(std::string_view name) = 0;
-  virtual void emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) = 0;
+  virtual void emit(std::optional<std::string_view> name, std::optional<std::string_view> key, packed effect,
+                    const std::type_info& identity) = 0;
   virtual void destroy() = 0;
 
   /// Allocates the number of a new, empty table; never 0.

@@ -1,13 +1,16 @@
 /// The policy of an effect type, and the type-erased form of what `durable_options::on_effect` registers.
 #pragma once
 
+#include <stop_token>
+
 #include "kommander/detail/durable_handle.hpp"
 
 namespace kommander {
 
 /// Describes one attempt to an effect handler.
 struct effect_info {
-  std::string id;             ///< Stable id of 32 hex digits. Pass it to the external service for deduplication.
+  /// The same for all attempts: the key given to `emit`, or else 32 hex digits. Pass it to the service for deduplication.
+  std::string id;
   durable_id actor;           ///< The actor that emitted the effect.
   std::uint64_t failures = 0; ///< Number of recorded failures so far. Even with 0, an earlier attempt may have run.
   /// Rises, with gaps, from each effect of an actor to its next, also across `destroy`. All attempts share it, so a
@@ -15,21 +18,41 @@ struct effect_info {
   std::int64_t sequence = 0;
   std::chrono::milliseconds timeout = {}; ///< The policy's timeout. Give the external call a shorter one.
   std::string traceparent = {}; ///< The W3C header for the external call. Empty unless a traced request led here.
+  /// Requests a stop once the effect is cancelled, the attempt has timed out, or the grace period of a stopping node is
+  /// over. To give up, throw. It is not encoded, so an actor in another process gets an empty token.
+  std::stop_token stop_token = {};
+
+  friend constexpr const char* kommander_type_name(detail::fields_of<effect_info>) noexcept {
+    return "effect_info";
+  }
+
+  template <class Self, class Visit>
+  friend void kommander_fields(detail::fields_of<effect_info>, Self& self, Visit& visit) {
+    visit("id", self.id);
+    visit("actor", self.actor);
+    visit("failures", self.failures);
+    visit("sequence", self.sequence);
+    visit("timeout", self.timeout);
+    visit("traceparent", self.traceparent);
+  }
 };
-KOMMANDER_FIELDS(effect_info, id, actor, failures, sequence, timeout, traceparent)
 
 /// How the effects of one type run (include/reference/durable-effects.md). `spawn_durable` fails for an invalid value.
 struct effect_policy {
   /// An attempt fails after this time, and its later result is ignored. 1 ms to 24 h; time in the queue does not count.
   std::chrono::milliseconds timeout{30'000};
-  std::uint64_t attempts = 0;             ///< After this many attempts the outcome is `unknown`. 0 means unlimited.
-  std::chrono::milliseconds backoff{500}; ///< Delay after the first failure, which then doubles. 1 ms to 24 h.
+  std::uint64_t attempts = 0; ///< After this many attempts the outcome is `unknown`. 0 means unlimited.
+  /// Longest delay after the first failure, which then doubles. Jitter shortens each delay by up to half. 1 ms to 24 h.
+  std::chrono::milliseconds backoff{500};
   std::chrono::milliseconds backoff_max{300'000}; ///< Limit on that delay, from `backoff` to 24 h.
   /// Attempts in flight on one node: 1 to 1,024 for a function, which takes a thread each, or to 65,536 for an actor.
   std::size_t concurrency = 64;
   /// If true, an effect starts only after its actor's previous one of this type has completed or been rejected. Such
   /// effects have unlimited attempts and no name, because `unknown` would not end them for certain.
   bool ordered = false;
+  /// Attempts that start per second on one node, evenly spaced: 0.001 to 1,000,000, or 0 for no limit. Any node may lead
+  /// partitions, so divide a service's limit by the number of nodes.
+  double rate = 0;
 };
 
 } // namespace kommander

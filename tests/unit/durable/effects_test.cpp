@@ -6,6 +6,9 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <cmath>
+#include <set>
+
 using namespace durable_test;
 
 namespace {
@@ -145,12 +148,28 @@ struct billing : provider, inspected_cluster {
   void transfer() {
     move_leader(partition_of<payer>("ann"), leader_of<payer>("ann") % 3 + 1);
   }
+
+  /// The new leader gets no heartbeats, and so repeats the running attempts.
+  void transfer_and_supersede() {
+    lose<node_call>();
+    transfer();
+    run_for(5s);
+    lose<>();
+  }
+
+  testing::pending_ptr<operation_result> begin_stop() {
+    return ask<operation_result>(node(leader_of<payer>("ann")), kommander::stop{});
+  }
+
+  [[nodiscard]] bool is_interrupted(std::size_t number) const {
+    return attempts.at(number).info.stop_token.stop_requested();
+  }
 };
 
 } // namespace
 
 CAF_TEST(only a rejection rejects and used up attempts are unknown) {
-  billing x{{.timeout = 5s, .attempts = 2, .backoff = 3s}};
+  billing x{{.timeout = 5s, .attempts = 2, .backoff = 5s}};
   x.emit("abcd");
   x.respond(0, paid);
   x.respond(0, declined);
@@ -286,8 +305,7 @@ CAF_TEST(one round of replication takes as many outcomes as it takes requests) {
 CAF_TEST(the rejection of a superseded attempt is ignored) {
   billing x;
   x.emit("a");
-  x.transfer();
-  x.run_for(5s);
+  x.transfer_and_supersede();
   x.respond(0, declined);
   x.respond(1, paid);
   CAF_CHECK_EQUAL(x.seen(), "a=ok;");
@@ -339,8 +357,7 @@ CAF_TEST(an ordered effect waits for the certain end of its predecessor) {
   billing x{{.ordered = true}};
   x.emit("abc");
   CAF_CHECK(says(x.run([](context& here) { here.emit("name", bill{}); }), "is ordered"));
-  x.transfer();
-  x.run_for(5s);
+  x.transfer_and_supersede();
   x.respond(0, paid); // the deposed leader's, while the new one's still runs
   x.run_for(30s);
   must(x.run([](context& here) { here.emit(bill{"X"}); }, "bob"));
@@ -408,6 +425,185 @@ CAF_TEST(a wrong policy or result type fails the start) {
   CAF_CHECK(fails(x.options_with({.timeout = 0s}), "bill, effect_policy::timeout is 0"));
   CAF_CHECK(fails(x.options_with({.backoff = 1h}), "backoff_max"));
   CAF_CHECK(fails(x.options_with({.concurrency = 0}), "concurrency is 0"));
+  CAF_CHECK(fails(x.options_with({.rate = -1}), "rate is -1"));
+  CAF_CHECK(fails(x.options_with({.rate = std::nan("")}), "rate is nan"));
+  CAF_CHECK(fails({.stop_grace_period = 2h}, "stop_grace_period"));
   CAF_CHECK(fails(x.options_with({.attempts = 3, .ordered = true}), "an ordered effect"));
   CAF_CHECK(fails(x.options_with<void>({}), "does not return this Value"));
+}
+
+// -- planned stops and moves ------------------------------------------------------------------------------------------
+
+CAF_TEST(a stopping node finishes its running attempts and leaves the others to the next leader) {
+  for (std::uint64_t attempts_max : {0U, 1U}) {
+    billing x{{.attempts = attempts_max, .concurrency = 2}};
+    x.emit("abc");
+    auto stopped = x.begin_stop();
+    x.emit("d");
+    x.respond(0, paid);
+    x.run_for(10s);
+    CAF_CHECK(!stopped->done() && !x.is_interrupted(1));
+    CAF_CHECK_EQUAL(x.started(), "ab");
+    x.respond(1, paid);
+    CAF_CHECK(x.await(stopped, 2s).code == status::success);
+    x.wait_until([&] { return x.attempts.size() == 4; }, "the other attempts start");
+    x.respond(2, paid);
+    x.respond(3, paid);
+    x.wait_until_idle();
+    CAF_CHECK_EQUAL(x.attempts.size(), 4U);
+    CAF_CHECK_EQUAL(std::ranges::count(x.seen(), '='), 4);
+  }
+}
+
+CAF_TEST(the end of the grace period signals the stop token and an attempt cannot prolong it) {
+  billing x{{.timeout = 1h, .attempts = 1}};
+  x.emit("ab");
+  auto stopped = x.begin_stop();
+  x.run_for(durable_options{}.stop_grace_period - 1s);
+  CAF_CHECK(!x.is_interrupted(0));
+  x.run_for(2s);
+  CAF_CHECK(x.is_interrupted(0) && x.is_interrupted(1));
+  x.respond(0, paid);
+  CAF_CHECK(x.await(stopped, 3s).code == status::success);
+  x.run_for(5s);
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;");
+}
+
+CAF_TEST(a leader transfer or a split or a merge repeats no running attempt) {
+  billing x{{.timeout = 10min}};
+  x.emit("a");
+  auto source = x.partition_of<payer>("ann");
+  x.transfer();
+  x.run_for(20s);
+  auto added = x.split_at<payer>("ann");
+  x.run_for(20s);
+  x.merge(source, added);
+  x.run_for(20s);
+  CAF_CHECK(!x.is_interrupted(0));
+  x.respond(0, paid);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aa=ok;");
+}
+
+CAF_TEST(an attempt is repeated if the node that runs it for another leader crashes) {
+  billing x{{.timeout = 10min}};
+  x.emit("a");
+  auto runner = x.leader_of<payer>("ann");
+  x.transfer();
+  x.run_for(20s);
+  x.crash(runner);
+  x.run_for(5s);
+  CAF_CHECK_EQUAL(x.started(), "aa");
+}
+
+CAF_TEST(a host gives back an attempt that it never saw committed) {
+  billing x{{.attempts = 1}};
+  x.seen();
+  auto leader = x.leader_of<payer>("ann");
+  x.network->lose([leader](const raft_message& message) { return message.to == raft_id{leader}; });
+  next_action = [](context& here) { here.emit(bill{"a"}); };
+  x.call_async<payer>("ann", act{}, {.node = leader});
+  x.run_for(50ms);
+  x.call_async<payer>("ann", history{}); // wakes the host, so that it can be killed
+  CAF_REQUIRE(x.crash_host(100ms));
+  x.lose<>();
+  CAF_CHECK_EQUAL(x.started(), "");
+  x.wait_until([&] { return !x.attempts.empty(); }, "the attempt starts");
+  x.respond(0, paid);
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;");
+}
+
+CAF_TEST(a rolling restart under load repeats no effect and leaves none unknown) {
+  for (std::uint64_t attempts_max : {0U, 1U}) {
+    billing x{{.attempts = attempts_max, .concurrency = 20}};
+    std::multiset<std::string> ids;
+    x.serve_packed("bill", typeid(std::string), [&](const bytes&, const effect_info& info, auto respond) {
+      ids.insert(info.id);
+      x.run_after(3s, [respond] { respond(paid); });
+    });
+    x.network->set_faults({.delay_min = 1ms, .delay_max = 10ms});
+    next_action = [](context& here) { here.emit(bill{}); };
+    constexpr std::ptrdiff_t requests = 300;
+    for (auto i = 0; i < requests; ++i)
+      x.run_after(i * 100ms, [&x] { x.call_async<payer>("ann", act{}); });
+    for (auto round = 0; round < 4; ++round) {
+      x.run_for(2s);
+      auto leader = x.leader_of<payer>("ann");
+      CAF_CHECK(x.stop(leader).code == status::success);
+      x.start_all();
+      x.run_for(4s);
+      x.move_leader(x.partition_of<payer>("ann"), leader);
+    }
+    x.wait_until_idle(10min);
+    CAF_CHECK_EQUAL(std::ranges::count(x.seen(), '='), requests);
+    CAF_CHECK_EQUAL(std::ssize(ids), requests);
+  }
+}
+
+// -- toward the service -----------------------------------------------------------------------------------------------
+
+CAF_TEST(a cancellation or a timeout signals the stop token) {
+  billing x{{.timeout = 20s, .attempts = 1}};
+  x.emit("abc", true);
+  CAF_CHECK(!x.run([](context& here) { here.cancel("c"), throw rejection{"rolled back"}; }).ok());
+  must(x.run([](context& here) { here.cancel("a"); }));
+  x.run_for(1s);
+  CAF_CHECK(x.is_interrupted(0) && !x.is_interrupted(1));
+  x.transfer();
+  must(x.run([](context& here) { here.cancel("b"); }));
+  x.run_for(2s);
+  CAF_CHECK(x.is_interrupted(1) && !x.is_interrupted(2));
+  x.run_for(20s);
+  CAF_CHECK(x.is_interrupted(2));
+}
+
+CAF_TEST(effects that have failed together are retried at different times) {
+  billing x{{.timeout = 1h, .backoff = 100s}};
+  x.emit(std::string(60, 'a'));
+  for (auto& each : x.attempts)
+    each.end(outage);
+  x.run_for(49s);
+  CAF_CHECK_EQUAL(x.attempts.size(), 60U);
+  x.run_for(26s);
+  CAF_CHECK(x.attempts.size() > 70 && x.attempts.size() < 110);
+  x.run_for(26s);
+  CAF_CHECK_EQUAL(x.attempts.size(), 120U);
+}
+
+CAF_TEST(actors take turns and one cannot fill the queue) {
+  billing x{{.timeout = 1h, .concurrency = 1}};
+  for (auto i = 0; i < 200; ++i) // more than the queue holds
+    must(x.run([](context& here) { here.emit(bill{std::string(100'000, 'a')}); }));
+  must(x.run([](context& here) { here.emit(bill{std::string(100'000, 'b')}); }, "bob"));
+  x.respond(0, outage);
+  x.respond(1, outage);
+  CAF_CHECK_EQUAL(x.attempts.at(2).info.actor.name, "bob");
+}
+
+CAF_TEST(a rate limit spaces the attempts and saves up no burst) {
+  billing x{{.timeout = 1h, .concurrency = 1000, .rate = 50}};
+  x.emit("a");
+  x.run_for(1min);
+  auto start = x.now();
+  x.emit(std::string(500, 'b'));
+  for (auto seconds = 1; seconds <= 5; ++seconds) {
+    x.run_for(start + seconds * 1s - x.now());
+    auto started = std::ssize(x.attempts) - 1;
+    CAF_CHECK(started >= 50 * seconds - 2 && started <= 50 * seconds + 1);
+  }
+}
+
+CAF_TEST(the key of an effect is its id for the service and the operator and its outcome) {
+  billing x{{.attempts = 2, .backoff = 1min}};
+  CAF_CHECK(says(x.run([](context& here) { here.emit(fax{}, idempotency_key{""}); }), "key of the effect has 0 bytes"));
+  must(x.run([](context& here) { here.emit("name", fax{"f"}, idempotency_key{"order-17"}); }));
+  x.respond(0, outage);
+  auto shown = x.await(x.ask<actor_details>(x.client().inspector(), show_actor{{"payer", "ann"}, "effects"}));
+  CAF_CHECK_EQUAL(shown.sections.at(0).items.at(0).id, "order-17");
+  x.wait_until([&] { return x.attempts.size() == 2; }, "the retry starts", 2min);
+  x.respond(1, outage);
+  must(x.retry(x.problems().at(0))); // of unknown<fax>
+  x.run_for(1s);
+  CAF_REQUIRE_EQUAL(x.attempts.size(), 3U);
+  for (const auto& each : x.attempts)
+    CAF_CHECK_EQUAL(each.info.id, "order-17");
 }

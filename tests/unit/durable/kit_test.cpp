@@ -257,7 +257,7 @@ CAF_TEST(an idle cluster has finished its scripted effects but may have waiting 
   x.wait_until_idle();
   CAF_CHECK(paid->done() && !unpaid->done() && seen->values == std::vector<std::string>{"paid"});
   const auto &first = provider.attempts().at(0), &second = provider.attempts().at(1);
-  CAF_CHECK(first.info.id == second.info.id && second.effect.cents == 5 && second.time >= first.time + 2500ms);
+  CAF_CHECK(first.info.id == second.info.id && second.effect.cents == 5 && second.time >= first.time + 2250ms);
   CAF_CHECK(code_of(x.call<invoice>("2", get_result{}, {.wait = 0s})) == status::not_yet);
   x.run_after(1ms, [] { throw testing::cluster_failure{"from an action"}; });
   CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_idle(); }), "from an action");

@@ -284,10 +284,11 @@ CAF_TEST(a failing effect is retried with growing backoff and blocks nothing) {
   x.run_for(15min);
   auto runs = x.mails;
   CAF_REQUIRE_GREATER(runs.size(), 8U);
-  CAF_CHECK_LESS(runs.size(), 16U);
+  CAF_CHECK_LESS(runs.size(), 18U);
   for (std::size_t i = 2; i < runs.size(); ++i) {
     auto pause = runs[i].time - runs[i - 1].time;
-    CAF_CHECK(pause + 1s >= runs[i - 1].time - runs[i - 2].time && pause <= 5min + 5s);
+    auto backoff = std::min<std::chrono::milliseconds>(500ms * (1 << (i - 1)), 5min);
+    CAF_CHECK(pause >= backoff / 2 && pause <= backoff + 1s);
     CAF_CHECK_EQUAL(runs[i].about.failures, i);
   }
   emit(x, "good");
