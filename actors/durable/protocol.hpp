@@ -15,9 +15,11 @@
 namespace kommander {
 
 KOMMANDER_OPEN_ENUM(repair_kind)
-KOMMANDER_FIELDS(repair_actor, actor, kind, reason, message, content, version, key, force, receiver, limit)
+KOMMANDER_FIELDS_AND_TAIL(repair_actor, (after), actor, kind, reason, message, content, version, key, force, receiver,
+                          limit)
 KOMMANDER_FIELDS(purged_message, receiver, message, content)
-KOMMANDER_FIELDS(repair_result, response, purged, has_more)
+KOMMANDER_FIELDS(purged_work, name, message, content, id)
+KOMMANDER_FIELDS_AND_TAIL(repair_result, (discarded, next), response, purged, has_more)
 
 namespace detail {
 

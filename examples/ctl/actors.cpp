@@ -251,32 +251,57 @@ void warn_of_other_suspensions(const options& opts, actor_api_client& api) try {
 } catch (...) { // the repair has succeeded regardless
 }
 
-/// Stops if the output fails, because it is the only record of the messages.
-void purge_pages(const options& opts, const std::function<std::string(std::uint64_t limit)>& purge) {
+void print_purged_message(const options& opts, const actor_json& item) {
+  if (opts.json)
+    std::cout << R"({"possibly_delivered":)" << escaped_json(item.dump()) << "}\n";
+  else
+    std::cout << "possibly delivered: " << one_line(item.at("message")) << " to " << actor_label(item.at("receiver"))
+              << ": " << one_line(item.at("content")) << '\n';
+}
+
+void print_purged_work(const options& opts, const actor_json& item) {
+  if (opts.json) {
+    std::cout << R"({"discarded":)" << escaped_json(item.dump()) << "}\n";
+    return;
+  }
+  std::cout << "discarded: " << one_line(item.at("message"));
+  if (item.at("name") != "")
+    std::cout << " named " << one_line(item.at("name"));
+  if (item.at("id") != "")
+    std::cout << " with the id " << one_line(item.at("id"));
+  std::cout << ": " << one_line(item.at("content")) << '\n';
+}
+
+/// Stops if the output fails, because it is the only record of what was discarded.
+void purge_pages(const options& opts, const char* noun,
+                 const std::function<std::string(std::uint64_t limit, const std::string& after)>& purge) {
   constexpr std::uint64_t page_max = 1000;
   std::uint64_t count = 0, count_max = opts.lines != 0 ? opts.lines : UINT64_MAX;
   auto has_more = true;
-  auto next_page = [&] { return purge(std::min(page_max, count_max - count)); };
+  std::string after;
+  auto next_page = [&] { return purge(std::min(page_max, count_max - count), after); };
   while (has_more && count < count_max && std::cout.flush()) {
     auto page = actor_json::parse(count == 0 ? next_page() : after_acceptance("the purge", next_page));
     has_more = page.at("has_more").get<bool>();
+    after = page.value("next", "");
     for (const auto& each : page.at("possibly_delivered")) {
       ++count;
-      if (opts.json)
-        std::cout << R"({"possibly_delivered":)" << escaped_json(each.dump()) << "}\n";
-      else
-        std::cout << "possibly delivered: " << one_line(each.at("message")) << " to "
-                  << actor_label(each.at("receiver")) << ": " << one_line(each.at("content")) << '\n';
+      print_purged_message(opts, each);
+    }
+    for (const auto& each : page.value("discarded", actor_json::array())) { // absent in 0.10
+      ++count;
+      print_purged_work(opts, each);
     }
   }
   if (!opts.json)
-    std::cout << "Purged " << pluralize(count, "message") << (has_more ? "; more remain\n" : "\n");
+    std::cout << "Purged " << pluralize(count, noun) << (has_more ? "; more remain\n" : "\n");
 }
 
 struct repair_wording {
   const char* done;
   const char* prompt = nullptr; ///< Set if the repair destroys data.
   const char* advice = write_options{}.advice;
+  const char* purged_item = nullptr; ///< Set for a purge.
 };
 
 const std::map<std::string, repair_wording> repair_wordings{
@@ -288,7 +313,10 @@ const std::map<std::string, repair_wording> repair_wordings{
    {"Destroyed", "Permanently delete the state, tables and timers of ", "Look at the actor before you retry"}},
   {"purge",
    {"", "Permanently discard outgoing messages of ",
-    "More messages may be gone than were printed, and a retry discards further ones"}}};
+    "More messages may be gone than were printed, and a retry discards further ones", "message"}},
+  {"purge_effects",
+   {"", "Permanently discard pending effects of ", "More effects may be gone than were printed", "effect"}},
+  {"purge_timers", {"", "Permanently cancel timers of ", "More timers may be gone than were printed", "timer"}}};
 
 } // namespace
 
@@ -313,9 +341,11 @@ void run_repair(const options& opts) {
       url += (url == path ? "?" : "&") + name + "=" + url_encode(text);
     return api.request("the repair of " + target, "POST", url, {body, wording.advice});
   };
-  if (args.repair == "purge")
-    return purge_pages(opts, [&](std::uint64_t limit) {
+  if (wording.purged_item != nullptr)
+    return purge_pages(opts, wording.purged_item, [&](std::uint64_t limit, const std::string& after) {
       parameters["limit"] = std::to_string(limit);
+      if (!after.empty())
+        parameters["after"] = after;
       return post();
     });
   if (auto result = post(); args.repair == "send")

@@ -543,7 +543,10 @@ private:
                     allows_type ? "Name of the actor (default: the whole type)" : "Name of the actor")
         ->required(!allows_type)
         ->check(not_empty_);
-      return command.callback([&args, name] { args.repair = name; });
+      return command.callback([&args, name] {
+        args.repair = name;
+        std::ranges::replace(args.repair, '-', '_');
+      });
     };
     auto add_parameter = [&](CLI::App* command, const char* option, const char* parameter, const char* text) {
       auto assign = [&args, parameter](const std::string& input) { args.parameters[parameter] = input; };
@@ -573,6 +576,11 @@ private:
     auto* purge = add_repair("purge", "Discard an actor's outgoing messages, and print them");
     add_parameter(purge, "--to", "receiver", "Only the messages to this actor")->option_text("TYPE/NAME");
     add_count(*purge);
+    for (auto* command : {add_repair("purge-effects", "Discard an actor's pending effects, and print them"),
+                          add_repair("purge-timers", "Cancel an actor's timers, and print them")}) {
+      add_parameter(command, "--message", "message", "Only the effects or messages of this type")->option_text("TYPE");
+      add_count(*command);
+    }
   }
 
   void declare_backup() {

@@ -490,6 +490,9 @@ enum class repair_kind : std::uint8_t {
   send,    ///< Runs the handler of `message` ahead of the actor's queue, even if its outbox is full.
   destroy, ///< Deletes the state, tables and timers, like `context::destroy`.
   purge,   ///< Discards outgoing messages, the oldest to each receiver first. The sender gets no rejection.
+  /// Discards pending effects. They start no further attempt, and end in `unknown` if the actor awaits their outcome.
+  purge_effects,
+  purge_timers, ///< Cancels timers.
 };
 
 /// Returns the enumerator's name, or "invalid" for an unknown number.
@@ -501,15 +504,17 @@ struct repair_actor {
   durable_id actor;                        ///< For `suspend` and `resume`, an empty name selects the whole type.
   repair_kind kind = repair_kind::suspend; ///< The operation. It ignores the fields that do not name it.
   std::string reason = {};                 ///< `suspend`: shown to callers and in findings; up to 1,024 bytes.
-  std::string message = {};                ///< `send`: the type name of the message.
-  std::string content = {};                ///< `set`, `send`: a JSON object.
+  std::string message = {}; ///< `send`: the type name of the message. For effects and timers, a filter on that name.
+  std::string content = {}; ///< `set`, `send`: a JSON object.
   /// `set` (required), `destroy`: the expected `actor_details::version`, or 0 for an actor without a state. A mismatch
   /// fails with `version_conflict`.
   std::optional<std::uint64_t> version = {};
   std::string key = {};                      ///< `send`: the idempotency key. Required.
   bool force = false;                        ///< `send`: run the handler even if it is suspended.
   std::optional<durable_id> receiver = {};   ///< `purge`: only the messages to this actor.
-  std::uint64_t limit = inspection_page_max; ///< `purge`: the maximum number of messages, 1 to `inspection_page_max`.
+  std::uint64_t limit = inspection_page_max; ///< Any purge: the maximum number of items, 1 to `inspection_page_max`.
+  std::string after =
+    {}; ///< `purge_effects`, `purge_timers`: the previous `repair_result::next`. Empty starts at the first.
 };
 
 /// A discarded message. It is *possibly delivered*: its receiver may have handled it, or may still do so.
@@ -519,11 +524,21 @@ struct purged_message {
   std::string content; ///< The message as JSON. Empty if the leader cannot decode it or the JSON exceeds 64 KiB.
 };
 
+/// A discarded effect or timer. An attempt of the effect may have reached its service, or may still do so.
+struct purged_work {
+  std::string name;    ///< Of the timer or the effect, if it has one.
+  std::string message; ///< Type name of the effect, or of the timer's message.
+  std::string content; ///< That as JSON. Empty if the leader cannot decode it or the JSON exceeds 64 KiB.
+  std::string id;      ///< The `effect_info::id`. Empty for a timer.
+};
+
 /// Response to `repair_actor`.
 struct repair_result {
   std::string response = {};               ///< `send`: the handler's result as JSON.
   std::vector<purged_message> purged = {}; ///< `purge`: the discarded messages.
-  bool has_more = false;                   ///< `purge`: true if further messages match.
+  bool has_more = false;                   ///< Any purge: true if further items may match.
+  std::vector<purged_work> discarded = {}; ///< `purge_effects`, `purge_timers`: what they have discarded.
+  std::string next = {}; ///< With `has_more`, these two continue if you pass it as `repair_actor::after`.
 };
 
 /// Returns cluster-wide counts. Costs one request per partition, regardless of the number of actors. Actors that are

@@ -42,6 +42,8 @@ struct repair_route {
 
 std::vector<repair_route> repair_routes() {
   constexpr auto* version = "The actor's expected `version`; 0 if it has no state. `set` requires it.";
+  constexpr auto* limit = "Maximum number, 1 to 1000. Default: 100.";
+  constexpr auto* after = "The `next` of the previous response, to continue.";
   return {{repair_kind::suspend,
            "suspendActor",
            "Suspends an actor",
@@ -68,7 +70,15 @@ std::vector<repair_route> repair_routes() {
           {repair_kind::purge,
            "purgeActorOutbox",
            "Discards an actor's outgoing messages, each of which is possibly delivered",
-           {{"receiver", "Only the messages to TYPE/NAME."}, {"limit", "Maximum number, 1 to 1000. Default: 100."}}}};
+           {{"receiver", "Only the messages to TYPE/NAME."}, {"limit", limit}}},
+          {repair_kind::purge_effects,
+           "purgeActorEffects",
+           "Discards an actor's pending effects, each of which may have reached its service",
+           {{"message", "Only the effects of this type."}, {"limit", limit}, {"after", after}}},
+          {repair_kind::purge_timers,
+           "purgeActorTimers",
+           "Cancels an actor's timers",
+           {{"message", "Only the timers with this type of message."}, {"limit", limit}, {"after", after}}}};
 }
 
 // -- building JSON ----------------------------------------------------------------------------------------------------
@@ -260,9 +270,17 @@ typed_json response_body(const http_request&, const repair_result& found) {
     return json_object(
       {{"receiver", json_of_id(x.receiver)}, {"message", json_text(x.message)}, {"content", json_content(x.content)}});
   };
+  auto discarded = [](const purged_work& x) {
+    return json_object({{"name", json_bytes(x.name)},
+                        {"message", json_text(x.message)},
+                        {"content", json_content(x.content)},
+                        {"id", json_bytes(x.id)}});
+  };
   return json_object({{"response", json_value(found.response)},
                       {"possibly_delivered", json_array(found.purged, purged)},
-                      {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")}});
+                      {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")},
+                      {"discarded", json_array(found.discarded, discarded)},
+                      {"next", json_text(found.next)}});
 }
 
 /// `result_lost` has the outcome `unknown`, which otherwise invites a retry with the same key.
@@ -337,7 +355,8 @@ repair_actor repair_request(const repair_route& repair, const route_call& route)
                        .version = parse_number<std::uint64_t>(route.parameter("version")),
                        .key = request.headers.contains("idempotency-key") ? request.headers.at("idempotency-key") : "",
                        .force = route.parameter("force") == "true",
-                       .limit = route.limit()};
+                       .limit = route.limit(),
+                       .after = route.parameter("after")};
   auto receiver = route.parameter("receiver");
   if (auto slash = receiver.find('/'); slash != receiver.npos)
     message.receiver = durable_id{receiver.substr(0, slash), receiver.substr(slash + 1)};

@@ -17,7 +17,8 @@ std::string_view to_string(problem_kind x) noexcept {
 }
 
 std::string_view to_string(repair_kind x) noexcept {
-  constexpr std::string_view names[] = {"suspend", "resume", "set", "send", "destroy", "purge"};
+  constexpr std::string_view names[] = {"suspend", "resume", "set",           "send",
+                                        "destroy", "purge",  "purge_effects", "purge_timers"};
   return static_cast<std::size_t>(x) < std::size(names) ? names[static_cast<std::size_t>(x)] : "invalid";
 }
 

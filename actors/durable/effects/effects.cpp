@@ -118,10 +118,14 @@ void handler_invoker::remove_effect(const std::string& row, effect_row effect) {
   rows_.erase(row);
   if (queue_position(row) == 0)
     return;
-  if (auto next = rows_.load<effect_row>(successor_of(row)))
-    dispatch_effect(successor_of(row), *std::move(next), post_commit_);
-  else
+  auto successor = successor_of(row);
+  auto next = rows_.load<effect_row>(successor);
+  if (!next)
     rows_.erase(rows_.name(row_kind::effect_queue, effect.effect.type));
+  else if (next->outcome) // it was purged while it waited
+    rows_.put(successor, encode(*next), now());
+  else
+    dispatch_effect(successor, *std::move(next), post_commit_);
 }
 
 // -- inputs -----------------------------------------------------------------------------------------------------------
@@ -216,6 +220,15 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
   rows_.put(name, encode(effect), redispatch_deadline(context_, effect), true);
 }
 
+call_outcome actor_batch::outcome_of_discard(const effect_row& effect) const {
+  auto is_expected = effect.incarnation == record_.incarnation
+                     && (effect.is_awaited || has_handler(effect.effect, handler_kind::unknown));
+  return {.kind = is_expected ? handler_kind::unknown : handler_kind::message,
+          .reason = "an operator has deleted the effect",
+          .id = effect.external_id(),
+          .sequence = effect.sequence};
+}
+
 void actor_batch::discard_effect(const std::string& name, effect_row effect) {
   trace_scope traced{handlers_.trace(), effect.trace};
   if (effect.outcome) { // it has ended after all, and its actor may still need the outcome
@@ -228,11 +241,7 @@ void actor_batch::discard_effect(const std::string& name, effect_row effect) {
                      true});
     return handlers_.remove_effect(name, std::move(effect));
   }
-  auto is_expected = effect.incarnation == record_.incarnation
-                     && (effect.is_awaited || has_handler(effect.effect, handler_kind::unknown));
-  handlers_.settle_effect(
-    name, effect, {is_expected ? handler_kind::unknown : handler_kind::message, "an operator has deleted the effect"},
-    outcome_.post_commit);
+  handlers_.settle_effect(name, effect, outcome_of_discard(effect), outcome_.post_commit);
   if (!effect.is_dispatched)
     deliver_effect(name, std::move(effect));
 }

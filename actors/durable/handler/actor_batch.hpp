@@ -163,6 +163,7 @@ private:
   input_result handle(const effect_result& input);
   [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
   void deliver_effect(const std::string& name, effect_row effect);
+  [[nodiscard]] call_outcome outcome_of_discard(const effect_row& effect) const;
   void discard_effect(const std::string& name, effect_row effect);
   bool try_emit_again(const dead_letter& dead);
 
@@ -188,6 +189,9 @@ private:
   failure_or<repair_result> replace_state(const detail::durable_type& type, const repair_actor& input);
   failure_or<repair_result> send_as_operator(const detail::durable_type& type, const repair_actor& input);
   failure_or<repair_result> purge(const repair_actor& input);
+  failure_or<repair_result> purge_work(const repair_actor& input);
+  std::optional<purged_work> purge_effect(const row_change& stored, const std::string& type);
+  std::optional<purged_work> purge_timer(const row_change& stored, const std::string& type);
 
   const host_context& context_;
   const batch_job& job_;

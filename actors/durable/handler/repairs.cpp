@@ -1,7 +1,10 @@
 // Suspensions and an operator's repairs. Each has a batch of its own, ahead of the actor's queue.
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/durable/admin/json.hpp"
 #include "actors/durable/admin/queries.hpp"
 #include "actors/durable/handler/actor_batch.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
 
@@ -11,6 +14,19 @@ namespace {
 constexpr millis repair_retention = std::chrono::days{7};
 
 constexpr std::size_t purged_content_bytes_max = std::size_t{64} << 10;
+
+/// Empty if the type is unknown, or the JSON is too large.
+std::string purged_content(detail::shape_source type, const bytes& payload) {
+  auto json = type != nullptr ? json_of_shape(type, payload) : failure{};
+  return json && json->size() <= purged_content_bytes_max ? *json : "";
+}
+
+std::optional<failure> check_purge_limit(std::uint64_t limit) {
+  if (limit >= 1 && limit <= inspection_page_max)
+    return std::nullopt;
+  return invalid_argument(fmt::format("the limit is {}, but one purge discards 1 to {} items; repeat it for more",
+                                      limit, inspection_page_max));
+}
 
 } // namespace
 
@@ -76,6 +92,8 @@ failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
     case repair_kind::destroy: return replace_state(*type, input);
     case repair_kind::send: return send_as_operator(*type, input);
     case repair_kind::purge: return purge(input);
+    case repair_kind::purge_effects:
+    case repair_kind::purge_timers: return purge_work(input);
   }
   return invalid_argument("the leader does not know the repair kind " + std::to_string(static_cast<int>(input.kind))
                           + "; upgrade it");
@@ -137,9 +155,8 @@ failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_ty
 
 /// Removes a prefix of each channel, as acknowledgements do, so the receivers' receipts stay valid.
 failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
-  if (input.limit == 0 || input.limit > inspection_page_max)
-    return invalid_argument("the limit is " + std::to_string(input.limit) + ", but one purge discards 1 to "
-                            + std::to_string(inspection_page_max) + " messages; repeat it for more");
+  if (auto error = check_purge_limit(input.limit))
+    return *error;
   if (auto error = input.receiver ? check_id(*input.receiver) : std::nullopt)
     return *error;
   repair_result result;
@@ -154,9 +171,8 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
     auto receiver = parse_name(names.emplace_back(name))->peer();
     const auto* handler =
       context_.app->find_handler(kind != handler_kind::message ? input.actor : receiver, message.type);
-    auto json = handler != nullptr ? json_of_shape(handler->message_shape, message.payload) : failure{};
-    result.purged.push_back(
-      {receiver, describe_input(message.type, kind), json && json->size() <= purged_content_bytes_max ? *json : ""});
+    result.purged.push_back({receiver, describe_input(message.type, kind),
+                             purged_content(handler != nullptr ? handler->message_shape : nullptr, message.payload)});
     size += name.size() + value.size() + result.purged.back().content.size();
     return true;
   };
@@ -173,6 +189,85 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
                     .reason = "outgoing messages: " + std::to_string(names.size())});
   outcome_.is_removal = true;
   return result;
+}
+
+/// Unlike messages, the rows that it skips or settles remain, so it pages with a cursor.
+failure_or<repair_result> actor_batch::purge_work(const repair_actor& input) {
+  if (auto error = check_purge_limit(input.limit))
+    return *error;
+  auto after = from_hex(input.after);
+  if (!after)
+    return invalid_argument(
+      fmt::format("the cursor \"{:.64}\" is malformed; pass the `next` of the last response", input.after));
+  auto is_effects = input.kind == repair_kind::purge_effects;
+  auto prefix = rows_.name(is_effects ? row_kind::effect : row_kind::timer);
+  auto end = prefix;
+  end.back() = '\1';
+  std::vector<row_change> candidates;
+  std::size_t scanned_bytes = 0;
+  auto is_complete = true;
+  rows_.scan(prefix + *after + '\0', end, [&](const std::string& name, const bytes& value) {
+    is_complete = candidates.size() < inspection_page_max && scanned_bytes < scanned_bytes_max;
+    if (is_complete)
+      candidates.push_back({name, value});
+    scanned_bytes += value.size();
+    return is_complete;
+  });
+  repair_result result{.has_more = !is_complete};
+  std::size_t page_bytes = 0;
+  for (const auto& each : candidates) {
+    if (result.discarded.size() == input.limit || page_bytes >= inspection_page_bytes || is_full()) {
+      result.has_more = true;
+      break;
+    }
+    if (auto item = is_effects ? purge_effect(each, input.message) : purge_timer(each, input.message)) {
+      page_bytes += encode(*item).size();
+      result.discarded.push_back(*std::move(item));
+    }
+    result.next = to_hex(each.name.substr(prefix.size()));
+  }
+  if (!result.has_more)
+    result.next.clear();
+  if (!result.discarded.empty())
+    append_history({.source = history_source::event,
+                    .message = "purge",
+                    .reason = fmt::format("{}: {}", is_effects ? "effects" : "timers", result.discarded.size())});
+  outcome_.is_removal = true;
+  return result;
+}
+
+/// Only settles the effect, because a repair must not depend on the handler of its outcome.
+std::optional<purged_work> actor_batch::purge_effect(const row_change& stored, const std::string& type) {
+  auto effect = decode_row<effect_row>(stored.name, *stored.value);
+  if (effect.outcome || (!type.empty() && effect.effect.type != type))
+    return std::nullopt;
+  const auto* handler = context_.app->find_effect(effect.effect.type);
+  purged_work item{effect.name, effect.effect.type,
+                   purged_content(handler != nullptr ? handler->shape : nullptr, effect.effect.payload),
+                   effect.external_id()};
+  auto has_predecessor = queue_position(stored.name) != 0 && !rows_.get(stored.name)->deadline;
+  if (has_predecessor) { // it keeps its place, so that the queue has no gap and the outcomes stay in order
+    effect.outcome = outcome_of_discard(effect);
+    rows_.change({stored.name, encode(effect)});
+  } else {
+    handlers_.settle_effect(stored.name, effect, outcome_of_discard(effect), outcome_.post_commit);
+  }
+  return item;
+}
+
+std::optional<purged_work> actor_batch::purge_timer(const row_change& stored, const std::string& type) {
+  auto prefix = rows_.name(row_kind::timer, encode_number(record_.incarnation));
+  if (!stored.name.starts_with(prefix)) // garbage of a destroyed actor
+    return std::nullopt;
+  auto message = decode_row<timer_row>(stored.name, *stored.value).message;
+  if (!type.empty() && message.type != type)
+    return std::nullopt;
+  rows_.erase(stored.name);
+  const auto* handler = context_.app->find_handler(rows_.actor(), message.type);
+  return purged_work{stored.name.substr(prefix.size()),
+                     message.type,
+                     purged_content(handler != nullptr ? handler->message_shape : nullptr, message.payload),
+                     {}};
 }
 
 } // namespace kommander::durable

@@ -189,8 +189,9 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "request_batch.subscription"};
 
 const std::set<std::string> format_3_fields{
-  "actor_record.has_purged",   "request_batch.slot",    "envelope.first_number", "dead_letter.first_number",
-  "actor_record.destroyed_at", "effect_row.attempt_id", "effect_row.key",        "effect_result.is_heartbeat"};
+  "actor_record.has_purged",   "request_batch.slot", "envelope.first_number",     "dead_letter.first_number",
+  "actor_record.destroyed_at", "repair_actor.after", "repair_result.discarded",   "repair_result.next",
+  "effect_row.attempt_id",     "effect_row.key",     "effect_result.is_heartbeat"};
 
 enum class field_set { format_1, format_2, format_3 };
 

@@ -161,6 +161,20 @@ struct billing : provider, inspected_cluster {
     return ask<operation_result>(node(leader_of<payer>("ann")), kommander::stop{});
   }
 
+  /// Returns the discarded effects of all pages.
+  std::vector<purged_work> purge(const std::string& type = {}, std::uint64_t limit = inspection_page_max) {
+    std::vector<purged_work> all;
+    repair_actor request{
+      .actor = {"payer", "ann"}, .kind = repair_kind::purge_effects, .message = type, .limit = limit};
+    for (auto has_more = true; has_more;) {
+      auto page = must(repair(request));
+      all.insert(all.end(), page.discarded.begin(), page.discarded.end());
+      has_more = page.has_more;
+      request.after = page.next;
+    }
+    return all;
+  }
+
   [[nodiscard]] bool is_interrupted(std::size_t number) const {
     return attempts.at(number).info.stop_token.stop_requested();
   }
@@ -606,4 +620,57 @@ CAF_TEST(the key of an effect is its id for the service and the operator and its
   CAF_REQUIRE_EQUAL(x.attempts.size(), 3U);
   for (const auto& each : x.attempts)
     CAF_CHECK_EQUAL(each.info.id, "order-17");
+}
+
+// -- purges -----------------------------------------------------------------------------------------------------------
+
+CAF_TEST(purged effects of a destroyed actor never start and leave nothing behind) {
+  billing x{{.concurrency = 2}};
+  must(x.run([](context& here) {
+    for (auto i = 0; i < 2500; ++i)
+      here.emit(fax{"wrong"});
+    here.emit(bill{"b"});
+  }));
+  must(x.repair({{"payer", "ann"}, repair_kind::suspend}));
+  CAF_CHECK_EQUAL(x.purge("bill").size(), 1U); // behind pages without a match
+  must(x.repair({{"payer", "ann"}, repair_kind::destroy}));
+  auto purged = x.purge();
+  CAF_REQUIRE_EQUAL(purged.size(), 2500U);
+  CAF_CHECK(purged[0].content == R"({"text":"wrong"})" && purged[0].id == x.attempts[0].info.id);
+  must(x.repair({{"payer", "ann"}, repair_kind::resume}));
+  for (auto& each : x.attempts)
+    each.end(outage);
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.attempts.size(), 3U);
+  auto problems = x.problems();
+  CAF_CHECK(problems.size() == 1 && problems[0].message == "unknown<bill>"); // it was awaited when it was purged
+}
+
+CAF_TEST(purged effects end as unknown in any phase and spare other types) {
+  billing x{{.backoff = 1min, .concurrency = 1}};
+  x.emit("abc", true);
+  x.respond(0, outage);
+  must(x.run([](context& here) { here.emit(fax{"f"}); }));
+  CAF_CHECK_EQUAL(x.purge("bill", 2).size(), 3U); // in its backoff, running, queued
+  CAF_CHECK(x.purge("bill").empty());
+  x.run_for(1s);
+  CAF_CHECK(x.is_interrupted(1) && !x.is_interrupted(2));
+  x.respond(1, paid);
+  x.respond(2, bytes{});
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "abfa?;c?;b?;");
+  CAF_CHECK(says(x.repair({.actor = {"payer", "ann"}, .kind = repair_kind::purge_effects, .after = "z"}), "cursor"));
+}
+
+CAF_TEST(a purge keeps the order of ordered effects and of their outcomes) {
+  billing x{{.ordered = true}};
+  x.emit("abc");
+  CAF_CHECK_EQUAL(x.purge().size(), 3U);
+  x.emit("d");
+  x.run_for(5s);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "a");
+  x.respond(0, outage);
+  x.respond(1, paid);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "ada?;b?;c?;d=ok;");
+  CAF_CHECK_EQUAL(x.rows_after_retention("a1"), "a1");
 }

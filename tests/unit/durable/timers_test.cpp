@@ -256,6 +256,20 @@ CAF_TEST(no retry fires a failed timer that was cancelled or replaced or whose a
   }
 }
 
+CAF_TEST(an operator purges the timers of one message type) {
+  probe_cluster x;
+  must(x.run(x.ann, [](probe&, context& here) {
+    here.send_after("once", 5s, note{"wrong"});
+    here.send_every("periodic", 5s, note{"wrong"});
+    here.send_after("other", 5s, parcel{"right"});
+  }));
+  auto result = must(x.repair({.actor = {"probe", x.ann}, .kind = repair_kind::purge_timers, .message = "note"}));
+  CAF_REQUIRE(result.discarded.size() == 2 && !result.has_more);
+  CAF_CHECK_EQUAL(result.discarded[1].name + " " + result.discarded[1].message, "periodic note");
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "right");
+}
+
 // -- effects ----------------------------------------------------------------------------------------------------------
 
 CAF_TEST(without a fault each effect reaches its handler once with an id of its own) {
