@@ -33,6 +33,8 @@ std::string replica_log_problem(const cluster_view& view, const partition_view& 
 std::string quorum_blocker(const cluster_view& view, const partition_view& partition, raft_id node) {
   if (auto reason = view.unavailable_reason(partition, node); !reason.empty())
     return reason;
+  if (const auto* own = view.status_of(node); own != nullptr && own->is_stopping)
+    return "is stopping";
   const auto* replica = partition.find(node);
   if (replica == nullptr)
     return "does not respond";

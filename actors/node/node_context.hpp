@@ -14,8 +14,9 @@ enum class node_phase { running, stopping_partitions, stopping_logs, stopping_li
 /// Use only in handlers of `actor`, which receives the responses and down messages for all components.
 struct node_context : node_environment {
   node_actor::pointer actor = nullptr;
-  node_phase phase = node_phase::running; ///< Only `shutdown_sequence` changes it.
-  std::string restart_reason = {};        ///< Fails `/livez` unless empty. Only `restart_advisor` changes it.
+  node_phase phase = node_phase::running;           ///< Only `shutdown_sequence` changes it.
+  std::optional<time_point> stop_requested_at = {}; ///< Likewise.
+  std::string restart_reason = {};                  ///< Fails `/livez` unless empty. Only `restart_advisor` changes it.
   std::shared_ptr<spdlog::logger> logger = component_logger("raft");
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
 

@@ -49,11 +49,11 @@ public:
   void begin_stop(caf::error reason = {}) {
     if (reason)
       exit_reason_ = std::move(reason);
-    if (!node_.is_running() || stop_requested_at_)
+    if (!node_.is_running() || node_.stop_requested_at)
       return;
     node_.logger->info("shutting down");
     keep_alive_ = node_.actor->ctrl(); // the sender of an exit message may release the last handle at once
-    stop_requested_at_ = node_.now();
+    node_.stop_requested_at = node_.now();
     if (is_drained())
       return begin_transfers();
     node_.logger->info("waiting up to {} ms for work in progress", drain_timeout_.count());
@@ -76,7 +76,7 @@ public:
 
   /// Abandons the transfers if other nodes do not respond, and exits once the shutdown deadline has passed.
   void tick() {
-    if (stop_requested_at_ && stop_deadline_ == time_point{} && is_drained())
+    if (node_.stop_requested_at && stop_deadline_ == time_point{} && is_drained())
       begin_transfers();
     if (stop_deadline_ == time_point{} || node_.phase == node_phase::ended)
       return;
@@ -104,7 +104,7 @@ public:
 private:
   /// True if the node has nothing more to wait for.
   bool is_drained() try {
-    auto elapsed = std::chrono::floor<std::chrono::milliseconds>(node_.now() - *stop_requested_at_);
+    auto elapsed = std::chrono::floor<std::chrono::milliseconds>(node_.now() - *node_.stop_requested_at);
     if (!drain_ || drain_(elapsed))
       return true;
     if (elapsed < drain_timeout_)
@@ -186,8 +186,7 @@ private:
   std::vector<operation_promise> stop_promises_;
   std::string stop_failure_;
   caf::error exit_reason_;
-  caf::strong_actor_ptr keep_alive_; ///< Keeps the raft actor alive during shutdown.
-  std::optional<time_point> stop_requested_at_;
+  caf::strong_actor_ptr keep_alive_;                 ///< Keeps the raft actor alive during shutdown.
   time_point stop_deadline_{};                       ///< 0 until the drain has ended.
   std::vector<partition_id> partitions_to_transfer_; ///< Leaderships still to be transferred.
   std::size_t active_transfers_ = 0;                 ///< Number of transfers in progress.

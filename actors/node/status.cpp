@@ -311,6 +311,7 @@ node_status status_collector::local_status() {
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();
   result.application.restart_reason = node_.restart_reason;
+  result.is_stopping = node_.stop_requested_at.has_value();
   add_store_health(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(
     std::max(node_.counters->overload.duration(node_.now()), node_.counters->client_overload->duration(node_.now())));

@@ -388,6 +388,7 @@ struct node_status {
   std::uint64_t wall_clock = 0;
   /// Distinguishes clusters with the same name, in hexadecimal. Empty until the node has a cluster, and before format 3.
   std::string random_cluster_id = {};
+  bool is_stopping = false; ///< True from a `stop` on, while the node waits for `raft_parts::drain`.
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
