@@ -460,7 +460,7 @@ struct actor_problem {
   std::string content;
   std::string reason;         ///< The last error message.
   std::uint64_t attempts = 0; ///< Failures of an effect, or retries of a message or timer. 0 for a dead letter.
-  /// Log time since 1970 when the message failed or was sent, the effect was emitted or the timer was due.
+  /// Log time since 1970 when the message failed or was sent, the effect was emitted or the timer was last due.
   std::chrono::milliseconds time{0};
 };
 

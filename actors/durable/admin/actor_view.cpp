@@ -138,6 +138,8 @@ struct item_builder {
     item.name = name.suffix.substr(std::min(name.suffix.size(), sizeof(std::uint64_t)));
     std::tie(item.due, item.period, item.error) = std::tie(x.due, x.period, x.last_error);
     item.attempts = x.attempts + x.failures;
+    if (stored.listed) // after a failed tick, `due` is already the next one
+      item.time = x.failures != 0 ? x.due - x.period : x.due;
   }
 
   void add(const history_entry& x) {

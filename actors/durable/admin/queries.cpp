@@ -139,7 +139,7 @@ struct inspection_reader {
                          .content = item.content,
                          .reason = item.error,
                          .attempts = item.attempts,
-                         .time = *kind == row_kind::timer ? item.due : item.time};
+                         .time = item.time};
   }
 };
 

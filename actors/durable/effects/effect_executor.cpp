@@ -87,10 +87,6 @@ public:
 
   /// A pending message keeps this object alive, and it must not keep the application's handles.
   void on_exit() override {
-    for (const auto& each : types_)
-      for (const auto& call : each.second.running)
-        interrupted_.push_back(call.second.stop);
-    signal_interrupted();
     types_.clear();
     reports_.clear();
   }
@@ -110,9 +106,11 @@ private:
   struct attempt {
     effect_job job;
     caf::actor_addr host;
+    millis started_at = {}; ///< In log time.
     time_point deadline = {};
     span_ptr span = {};
     std::stop_source stop{std::nostopstate};
+    bool is_interrupted = false;
     bool awaits_heartbeat_response = false;
 
     [[nodiscard]] const durable_id& owner() const noexcept {
@@ -184,7 +182,6 @@ private:
       type.next_sweep = now + sweep_interval;
       sweep(type);
     }
-    signal_interrupted();
     advance(type);
   }
 
@@ -218,21 +215,16 @@ private:
     queue_report(running.host, std::move(heartbeat));
   }
 
-  void interrupt(const attempt& running) {
-    if (!running.stop.stop_requested())
-      interrupted_.push_back(running.stop);
-  }
-
-  /// On the pool if possible, because a token runs the application's callbacks, which may block.
-  void signal_interrupted() {
-    if (interrupted_.empty())
+  /// The token runs the application's callbacks, which may block or crash, so each gets a supervised thread.
+  void interrupt(attempt& running) {
+    if (running.is_interrupted)
       return;
-    auto signal = [sources = std::exchange(interrupted_, {})] {
-      for (auto each : sources)
-        each.request_stop();
+    auto signal = [supervision = supervision_, stop = running.stop, actor = running.job.actor,
+                   effect = running.job.content.effect.type, time = running.started_at]() mutable {
+      supervisor::scope supervised{*supervision, actor, effect, time, true};
+      stop.request_stop();
     };
-    if (!threads_->submit({.key = {}, .run = signal}))
-      signal();
+    running.is_interrupted = threads_->submit({.key = {}, .run = std::move(signal)});
   }
 
   /// Returns the log time, unless the job may not start.
@@ -276,6 +268,7 @@ private:
     apply_rate_limit(type);
     effect_info info{content.external_id(), next.job.actor, content.failures, content.sequence, policy.timeout};
     info.traceparent = content.trace.traceparent();
+    next.started_at = *now;
     next.stop = std::stop_source{};
     info.stop_token = next.stop.get_token();
     next.deadline = clock().now() + policy.timeout;
@@ -412,7 +405,6 @@ private:
   std::shared_ptr<executor_port> port_;
   std::map<std::string, effect_type> types_;
   std::map<caf::actor_addr, report_queue> reports_; ///< By the host that has submitted the job.
-  std::vector<std::stop_source> interrupted_;       ///< Not signalled yet.
   std::uint64_t last_call_ = 0;
 };
 

@@ -138,8 +138,10 @@ void actor_batch::retry_effect(const std::string& name, effect_row effect) {
   if (job_.running_effects.contains(name) || outcome_.post_commit.effects.contains(name)
       || find_suspension(effect.effect.type))
     return;
-  if (effect.outcome)
-    return deliver_effect(name, std::move(effect));
+  if (effect.outcome) {
+    deliver_effect(name, std::move(effect));
+    return deliver_purged_successors(name);
+  }
   if (context_.app->effect_dispatch->is_closed()) // it stays due
     return;
   auto policy = context_.app->policy_of(effect.effect.type);
@@ -218,6 +220,17 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
     truncate_reason("the effect has ended, but " + describe_input(effect.effect.type, kind) + " waits: " + blocker);
   ++effect.attempts;
   rows_.put(name, encode(effect), redispatch_deadline(context_, effect), true);
+}
+
+/// With a commit for each, a purged queue would hold up new ordered effects for minutes.
+void actor_batch::deliver_purged_successors(std::string name) {
+  while (queue_position(name) != 0 && !rows_.get(name) && !is_full()) {
+    name = successor_of(name);
+    auto next = rows_.load<effect_row>(name);
+    if (!next || !next->outcome)
+      return;
+    deliver_effect(name, *std::move(next));
+  }
 }
 
 call_outcome actor_batch::outcome_of_discard(const effect_row& effect) const {

@@ -163,6 +163,7 @@ private:
   input_result handle(const effect_result& input);
   [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
   void deliver_effect(const std::string& name, effect_row effect);
+  void deliver_purged_successors(std::string name);
   [[nodiscard]] call_outcome outcome_of_discard(const effect_row& effect) const;
   void discard_effect(const std::string& name, effect_row effect);
   bool try_emit_again(const dead_letter& dead);

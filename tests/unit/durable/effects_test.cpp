@@ -469,6 +469,17 @@ CAF_TEST(a stopping node finishes its running attempts and leaves the others to 
   }
 }
 
+CAF_TEST(no other node can stop while one waits for its effects) {
+  billing x{{.timeout = 1h}};
+  x.emit("a");
+  auto other = x.leader_of<payer>("ann") % 3 + 1;
+  auto verdict = [&] { return must(x.call(other, get_diagnosis{.without = {raft_id{other}}})).without; };
+  CAF_CHECK(verdict().safe);
+  auto stopped = x.begin_stop();
+  x.run_for(1s);
+  CAF_CHECK(!verdict().safe && test::contains(verdict().reason, "is stopping"));
+}
+
 CAF_TEST(the end of the grace period signals the stop token and an attempt cannot prolong it) {
   billing x{{.timeout = 1h, .attempts = 1}};
   x.emit("ab");
@@ -673,4 +684,15 @@ CAF_TEST(a purge keeps the order of ordered effects and of their outcomes) {
   x.respond(1, paid);
   CAF_CHECK_EQUAL(x.started() + x.seen(), "ada?;b?;c?;d=ok;");
   CAF_CHECK_EQUAL(x.rows_after_retention("a1"), "a1");
+}
+
+CAF_TEST(a purged queue of ordered effects ends in few entries) {
+  billing x{{.ordered = true}};
+  x.emit(std::string(2000, 'a'));
+  x.purge();
+  auto before = x.entries();
+  x.respond(0, outage);
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(std::ranges::count(x.seen(), '?'), 2000);
+  CAF_CHECK_LESS(x.entries() - before, 50U);
 }

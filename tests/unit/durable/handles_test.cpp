@@ -519,6 +519,35 @@ CAF_TEST(hung effects block neither others nor a shutdown) {
   CAF_CHECK(test::eventually([&] { return calls.use_count() == 1; }));
 }
 
+CAF_TEST(a stop callback that blocks delays neither other tokens nor a shutdown) {
+  constexpr auto effects = 8;
+  std::promise<void> release;
+  auto callbacks = std::make_shared<std::atomic<int>>();
+  {
+    shop_config own_settings;
+    caf::actor_system own{own_settings};
+    durable_options options;
+    options.on_effect<note>(
+      [callbacks, released = release.get_future().share()](const note&, const effect_info& call) {
+        std::stop_callback on_stop{call.stop_token, [&] {
+                                     ++*callbacks;
+                                     released.wait();
+                                   }};
+        released.wait();
+      },
+      {.timeout = 200ms, .attempts = 1});
+    auto post = spawn_durable<courier>(own, config, options).value();
+    std::vector<std::future<bool>> requests;
+    for (auto i = 0; i < effects; ++i)
+      requests.push_back(std::async(std::launch::async, [&] { return call(post.actor<courier>("ann"), note{}).ok(); }));
+    for (auto& each : requests)
+      CAF_CHECK(each.get());
+    CAF_CHECK(test::eventually([&] { return *callbacks == effects; }));
+  }
+  release.set_value();
+  CAF_CHECK(test::eventually([&] { return callbacks.use_count() == 1; }));
+}
+
 CAF_TEST(a node that stops responds to its pending requests) {
   gate door;
   auto bank = start();
