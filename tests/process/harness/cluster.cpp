@@ -24,6 +24,8 @@ void simulate_machine(int number, kommander::test::child_options& options) {
   options.clock_offset = number * (std::chrono::hours{24} + std::chrono::microseconds{333});
   options.environment = {"KOMMANDER_TEST_MACHINE=" + std::to_string(number), "TZ=TEST-" + std::to_string(number % 12)};
 #ifdef KOMMANDER_MACHINE_PRELOAD
+  if (!fs::exists(KOMMANDER_MACHINE_PRELOAD)) // the loader would only warn, and all nodes would share one machine
+    throw test_failure{KOMMANDER_MACHINE_PRELOAD " is missing; build the target machine_preload"};
   options.environment.emplace_back("LD_PRELOAD=" KOMMANDER_MACHINE_PRELOAD);
 #endif
 }
