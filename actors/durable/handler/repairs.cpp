@@ -200,6 +200,11 @@ failure_or<repair_result> actor_batch::purge_work(const repair_actor& input) {
     return invalid_argument(
       fmt::format("the cursor \"{:.64}\" is malformed; pass the `next` of the last response", input.after));
   auto is_effects = input.kind == repair_kind::purge_effects;
+  auto is_known = is_effects ? context_.app->find_effect(input.message) != nullptr
+                             : context_.app->find_handler(input.actor, input.message) != nullptr;
+  if (!input.message.empty() && !is_known) // a mistyped filter would succeed, and let the wrong work run
+    return invalid_argument(fmt::format("the leader knows no {} \"{:.128}\"; show the actor to get the type's name",
+                                        is_effects ? "effect" : "message", input.message));
   auto prefix = rows_.name(is_effects ? row_kind::effect : row_kind::timer);
   auto end = prefix;
   end.back() = '\1';

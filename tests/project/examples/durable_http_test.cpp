@@ -545,7 +545,7 @@ CAF_TEST(a wrong repair changes nothing and audit lines have no content) {
   CAF_CHECK(ends(3, "key", "send account ann freeze --idempotency-key a"));
   CAF_CHECK(ends(0, "Purged 0 messages", "purge account ann --to account/cy --yes"));
   CAF_CHECK(ends(2, "--yes", "purge-effects account ann") && ends(2, "--yes", "purge-timers account ann"));
-  CAF_CHECK(ends(0, "Purged 0 effects", "purge-effects account ann --message fax --yes"));
+  CAF_CHECK(ends(0, "Purged 0 effects", "purge-effects account ann --yes"));
   CAF_CHECK_EQUAL(repair("purge_effects/account/ann?after=z").status, 400);
   CAF_CHECK(ends(0, "Purged 1 message; more remain", "purge account ann --count 1 --yes"));
   CAF_CHECK_EQUAL(repair("purge/account/ann").content.at("possibly_delivered").size(), 2u);

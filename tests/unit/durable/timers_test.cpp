@@ -111,9 +111,14 @@ CAF_TEST(a failing periodic timer continues and is one problem until a tick succ
 CAF_TEST(the retry of a failed tick keeps its id and the next tick) {
   probe_cluster x;
   x.failing.insert("tick");
-  must(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 10s, note{"tick"}); }));
+  std::chrono::milliseconds start{0};
+  must(x.run(x.ann, [&](probe&, context& here) {
+    start = here.now();
+    here.send_every("t", 10s, note{"tick"});
+  }));
   x.run_for(11s);
   auto failed = x.problems().at(0);
+  CAF_CHECK(failed.time == start + 10s); // the failed tick, not the next
   x.run_for(10s);
   x.failing.clear();
   must(x.retry(failed));
