@@ -98,7 +98,8 @@ kommander_module(durable USES common
          durable/handler/actor_batch.cpp durable/handler/requests.cpp durable/messaging/outbox.cpp durable/handler/inbox_dedup.cpp durable/handler/timers.cpp
          durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp
          durable/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
-         durable/handler/context.cpp durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
+         durable/handler/context.cpp durable/handler/outcome.cpp durable/handler/promises.cpp
+         durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
          durable/processor/processor.cpp durable/processor/activation.cpp durable/processor/commit_pipeline.cpp durable/processor/commits.cpp
          durable/processor/inputs.cpp durable/processor/local_delivery.cpp durable/storage/receipts.cpp durable/processor/running_effects.cpp durable/processor/runs.cpp

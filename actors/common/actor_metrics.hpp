@@ -23,7 +23,9 @@ inline metric_outcome metric_outcome_of(status code) noexcept {
     case status::success:
     case status::accepted: return metric_outcome::success;
     case status::not_yet: return metric_outcome::waiting;
-    case status::rejected: return metric_outcome::rejected;
+    case status::rejected:
+    case status::workflow_failed: return metric_outcome::rejected;
+    case status::broken_promise:
     case status::handler_failed: return metric_outcome::failed;
     default: return outcome(code) == proposal_outcome::unknown ? metric_outcome::unknown : metric_outcome::not_applied;
   }

@@ -60,6 +60,8 @@ status_row row_of(status code) noexcept {
     case status::version_conflict: return {"version_conflict", retry::never};
     case status::accepted: return {"accepted", retry::never};
     case status::not_yet: return {"not_yet", retry::after_change};
+    case status::workflow_failed: return {"workflow_failed", retry::never};
+    case status::broken_promise: return {"broken_promise", retry::never};
   }
   return {"invalid", retry::only_with_session};
 }
@@ -98,7 +100,8 @@ retry retry_of(status code) noexcept {
 }
 
 proposal_outcome outcome(status code) noexcept {
-  if (code == status::success || code == status::accepted)
+  if (code == status::success || code == status::accepted || code == status::workflow_failed
+      || code == status::broken_promise)
     return proposal_outcome::applied;
   if (code == status::rejected)
     return proposal_outcome::rejected;

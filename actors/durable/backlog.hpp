@@ -11,6 +11,9 @@ namespace kommander::durable {
 /// With this many ordered effects of one type, an actor takes no requests that emit more.
 inline constexpr std::size_t ordered_effects_max = 10'000;
 
+/// `row_kind::ask` or `row_kind::promise`, and an actor type.
+using wait_group = std::pair<row_kind, std::string>;
+
 class backlog {
 public:
   /// A message, timer or effect.
@@ -29,6 +32,8 @@ public:
   std::map<std::pair<due_queue, std::string>, item> oldest;        ///< By queue and by the owner's type.
   std::set<std::pair<durable_id, std::string>> full_effect_queues; ///< By actor and effect type.
   std::vector<incident> suspended;                                 ///< The first few suspended actors.
+  std::map<wait_group, open_wait> oldest_waits;
+  millis time = {}; ///< Of the audit, in log time.
 
 private:
   /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.

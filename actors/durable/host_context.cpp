@@ -53,14 +53,17 @@ std::optional<row_change> host_context::postpone(const std::string& name, const 
 }
 
 /// Steady time loses a little at each election. The margin keeps that from forcing a second check of every key.
-row_change host_context::retain_key(std::string name, bytes content) const {
-  auto retention = app->key_retention;
+row_change host_context::retain(std::string name, bytes content, millis retention) const {
   return {std::move(name), with_expiry_guard(std::move(content), retention), false,
           time_of(now()) + retention + retention / 64};
 }
 
 void earliest_deadlines::add(const row_change& change) {
-  if (auto& earliest = by_queue[static_cast<std::size_t>(queue_of(change.name))]; change.deadline)
+  auto queue = queue_of(change.name);
+  auto& earliest = by_queue[static_cast<std::size_t>(queue)];
+  if (queue == due_queue::waits) // a removal also calls for an audit
+    earliest = millis::max();
+  else if (change.deadline)
     earliest = std::min(earliest.value_or(millis::max()), *change.deadline);
 }
 

@@ -68,8 +68,8 @@ struct host_context {
   /// Returns the row with its deadline at the end of its guard. Unset if it has no guard, or the guard has expired.
   [[nodiscard]] std::optional<row_change> postpone(const std::string& name, const bytes& value) const;
 
-  /// Returns the row of an idempotency key whose retention starts now.
-  [[nodiscard]] row_change retain_key(std::string name, bytes content) const;
+  /// Returns the row of an idempotency key or a result whose retention starts now.
+  [[nodiscard]] row_change retain(std::string name, bytes content, millis retention) const;
 };
 
 /// The earliest deadline that some changes add to each `due_queue`.

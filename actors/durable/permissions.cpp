@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "actors/common/redaction.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -113,7 +115,9 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
     denied = check_inspection_access(sender, details->actor);
   else if (auto* listing = std::get_if<list_query>(&*decoded))
     denied = narrow_listing(sender, *listing);
-  else if (!std::holds_alternative<count_query>(*decoded) && !std::holds_alternative<types_query>(*decoded))
+  else if (auto* counting = std::get_if<count_query>(&*decoded))
+    counting->with_names &= problem_details_for(sender) == problem_details::shown;
+  else if (!std::holds_alternative<types_query>(*decoded))
     denied = raw_access_error(sender);
   if (denied)
     return *denied;

@@ -52,14 +52,15 @@ struct envelope {
   /// For a bounce or a retried dead letter: the number that the message first had, which tells the sender's incarnation.
   /// 0 before rules version 3.
   std::uint64_t first_number = 0;
+  bool is_cancellation = false; ///< True if the sender no longer waits for the read `ask`. The message has no payload.
 
   [[nodiscard]] call_outcome effective_outcome() const {
     return rejection ? call_outcome{handler_kind::rejected, *rejection} : outcome.value_or(call_outcome{});
   }
 };
-KOMMANDER_FIELDS_AND_TAIL(envelope, (trace, first_number), position, message, rejection, ask, outcome)
+KOMMANDER_FIELDS_AND_TAIL(envelope, (trace, first_number, is_cancellation), position, message, rejection, ask, outcome)
 
-/// Returns the type that a handler takes, such as "take" or "rejected<take>".
+/// Returns the label of a message or of its outcome, such as "take" or "rejected<take>".
 std::string describe_input(const std::string& message, handler_kind kind);
 
 /// The oldest unacknowledged messages of one channel. May be lost, delayed or duplicated.

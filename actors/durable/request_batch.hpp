@@ -14,6 +14,8 @@ struct client_schema {
 
 using client_schema_ptr = std::shared_ptr<const client_schema>;
 
+KOMMANDER_FIELDS_AND_TAIL(call_outcome, (is_applied), kind, reason, is_bug, value, id, sequence)
+
 } // namespace kommander::detail
 
 namespace kommander::durable {
@@ -59,20 +61,30 @@ inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::s
 /// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
 inline constexpr millis deadline_lead_max = std::chrono::hours{3};
 
-/// The payload of an `accepted` response to a client.
-struct continuation {
-  packed read;
-  std::uint64_t incarnation = 0; ///< Tells the actor from its successors of the same name. Never 0.
+/// Names a promise to the caller of its request.
+struct promise_ticket {
+  std::uint64_t number = 0;
+  std::uint64_t token = 0; ///< Random, so that no other caller can guess it.
 };
-KOMMANDER_FIELDS(continuation, read, incarnation)
+KOMMANDER_FIELDS(promise_ticket, number, token)
+
+/// The payload of an `accepted` response to a client: the request that it repeats until there is a result.
+struct continuation {
+  packed read; ///< The type of the message with a `promise_ticket`. Kommander 0.10 stored a read instead.
+  std::uint64_t incarnation = 0; ///< For such a read, tells the actor from its successors of the same name.
+  bool is_promise = false;
+  std::string remark = {}; ///< What may keep the workflow from a result. Never stored under a key.
+};
+KOMMANDER_FIELDS_AND_TAIL(continuation, (is_promise, remark), read, incarnation)
 
 /// Marks a batch of waiting reads, which needs no deadline and writes no receipt. Its client learns of the actor's next
 /// change. An extra, last response has the token for its `change_poll`, or an error.
 struct subscription_request {
   std::uint64_t incarnation = 0; ///< That of the reads' `continuation`, or 0 for any.
   std::string caller = {};       ///< The credential, as set by the client port.
+  bool awaits_promises = false;  ///< If true, the requests have tickets, and run no handler.
 };
-KOMMANDER_FIELDS(subscription_request, incarnation, caller)
+KOMMANDER_FIELDS_AND_TAIL(subscription_request, (awaits_promises), incarnation, caller)
 
 /// Requests from one client to one actor. A client has one outstanding batch per actor, and retries it unchanged.
 struct request_batch {
@@ -95,8 +107,8 @@ KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_unti
                  subscription, slot)
 
 struct actor_response {
-  /// `rejected` or `handler_failed` if the handler threw. No error has changed the actor, except `accepted`,
-  /// whose payload is the read to wait for: `packed` from a handler, and a `continuation` for a client.
+  /// `rejected` or `handler_failed` if the handler threw. The payload of `accepted` is a `promise_ticket` from a handler,
+  /// and a `continuation` for a client.
   status code = status::success;
   bytes payload = {}; ///< The encoded response or the error message.
 
@@ -112,7 +124,13 @@ KOMMANDER_FIELDS(actor_response, code, payload)
 
 /// False if the handler has been rolled back, or has not run.
 inline bool is_applied(const actor_response& x) noexcept {
-  return x.code == status::success || x.code == status::accepted;
+  return outcome(x.code) == proposal_outcome::applied;
+}
+
+/// True if the response to a `continuation` is the last one.
+inline bool is_result(status code) noexcept {
+  return code == status::success || code == status::workflow_failed || code == status::broken_promise
+         || code == status::result_lost;
 }
 
 enum class request_batch_status : std::uint8_t {

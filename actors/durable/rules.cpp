@@ -185,7 +185,7 @@ void apply_redactions(const entry& next, row_storage::partition_writer& rows) {
   auto content = decode_or_reject<cleanup_entry>(next.payload, "the entry");
   for (const auto& [change, expected] : content.changes) {
     auto kind = kind_of(change.name);
-    if (expected.value_or(0) == 0 || (kind != row_kind::key && kind != row_kind::history))
+    if (expected.value_or(0) == 0 || (kind != row_kind::key && kind != row_kind::result && kind != row_kind::history))
       throw rejection{"only a commit batch may change this row"};
   }
   apply_cleanup(content.changes, rows);
@@ -253,20 +253,21 @@ bundle_result check_receipts(const bundle& checks, hash_range keys, const partit
 
 } // namespace
 
-store_rules make_rules(std::shared_ptr<const application> app) {
+store_rules make_rules(std::shared_ptr<const application> app, std::shared_ptr<const host_metrics> counters) {
   store_rules rules{.name = host_name,
                     .version = rules_version,
                     .apply = apply_entry,
                     .group_of = group_of,
-                    .groups_version = UINT32_MAX, // unchanged since release 0.10
+                    .groups_version = UINT32_MAX, // unchanged for the rows of release 0.10
                     .deadlines_are_dates = true};
-  rules.query = [app = std::move(app)](const machine_query& request, const partition_rows& rows) {
+  rules.query = [app = std::move(app), counters = std::move(counters)](const machine_query& request,
+                                                                       const partition_rows& rows) {
     if (request.payload.view() == time_query)
       return encode(partition_time{request.steady_time, request.version});
     auto decoded = decode_or_reject<store_query>(request.payload, "the query");
     if (const auto* checks = std::get_if<bundle>(&decoded))
       return encode(check_receipts(*checks, request.keys.value(), rows));
-    return serve_inspection(*app, std::get<bytes>(decoded), request, rows);
+    return serve_inspection(*app, *counters, std::get<bytes>(decoded), request, rows);
   };
   rules.may_use_reserve = [](std::string_view type, const bytes&) {
     return type == removal_batch_type || type == cleanup_type;

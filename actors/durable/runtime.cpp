@@ -32,9 +32,14 @@ host_metrics::host_metrics(const application& app) {
   for (const auto& type : app.types) {
     types_.try_emplace(type.name);
     for (const auto& handler : type.handlers) {
-      auto& added = operations->messages[{type.name, handler.message, static_cast<int>(handler.kind)}];
-      added.type = type.name;
-      added.message = describe_input(handler.message, handler.kind);
+      for (auto kind :
+           {handler_kind::message, handler_kind::completed, handler_kind::rejected, handler_kind::unknown}) {
+        if (handler.is_outcome == (kind == handler_kind::message))
+          continue;
+        auto& added = operations->messages[{type.name, handler.message, static_cast<int>(kind)}];
+        added.type = type.name;
+        added.message = describe_input(handler.message, kind);
+      }
     }
   }
   for (const auto& each : app.effects)
@@ -78,6 +83,12 @@ std::size_t host_metrics::hosted_partitions() const {
 void host_metrics::set_backlog(partition_id partition, std::shared_ptr<const backlog> latest) {
   std::scoped_lock lock{mutex_};
   live_.backlogs[partition] = std::move(latest);
+}
+
+std::shared_ptr<const backlog> host_metrics::backlog_of(partition_id partition) const {
+  std::scoped_lock lock{mutex_};
+  auto found = live_.backlogs.find(partition);
+  return found != live_.backlogs.end() ? found->second : nullptr;
 }
 
 void host_metrics::set_awaiting_rules(partition_id partition, bool is_waiting) {

@@ -126,6 +126,8 @@ public:
 
   void set_handler_pool(std::weak_ptr<const blocking_pool> pool);
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
+  /// Returns null before the first audit of the partition's host.
+  [[nodiscard]] std::shared_ptr<const backlog> backlog_of(partition_id partition) const;
   void set_awaiting_rules(partition_id partition, bool is_waiting);
   void set_hung_calls(const std::string& effect, hung_calls latest);
   void record_unknown_request(partition_id partition, std::string reason);
@@ -149,8 +151,8 @@ private:
   std::weak_ptr<const blocking_pool> handler_pool_;
 };
 
-/// Returns the store rules. Operator queries are passed to `serve_inspection` along with `app`.
-store_rules make_rules(std::shared_ptr<const application> app);
+/// Returns the store rules. Operator queries are passed to `serve_inspection` along with the arguments.
+store_rules make_rules(std::shared_ptr<const application> app, std::shared_ptr<const host_metrics> counters);
 
 /// Starts a node's hosts, which hold `store` until the node stops. Uses only the thread and
 /// seed settings from `setup`.

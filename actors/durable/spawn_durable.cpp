@@ -68,13 +68,12 @@ void check_types(const std::vector<detail::durable_type>& types) {
     if (!names.insert(type.name).second)
       throw invalid_argument("two actor types have the name " + type.name
                              + " in their KOMMANDER_FIELDS: list each type once, or rename one of them");
-    std::set<std::pair<std::string, detail::handler_kind>> messages;
+    std::set<std::pair<std::string, bool>> messages;
     for (const auto& handler : type.handlers) {
       check_type_name(handler.message);
-      if (!messages.emplace(handler.message, handler.kind).second)
+      if (!messages.emplace(handler.message, handler.is_outcome).second)
         throw invalid_argument("the actor " + type.name + " has handlers for two "
-                               + (handler.kind == detail::handler_kind::message ? "messages" : "outcomes")
-                               + " with the name " + handler.message
+                               + (handler.is_outcome ? "outcomes" : "messages") + " with the name " + handler.message
                                + ": list each message once, or rename one of them");
     }
   }
@@ -104,11 +103,11 @@ void check_effect(const std::string& name, const detail::effect_handler& handler
                            + ", but an ordered effect must end for certain before the next starts: leave it at 0, and "
                              "throw kommander::rejection to give up");
   for (const auto& type : types)
-    if (const auto* taker = type.find(name, handler_kind::completed);
-        taker != nullptr && *taker->message_shape().identity == *handler.shape().identity
-        && !takes_outcome(taker, handler.shape, *handler.result_type))
+    if (const auto* taker = type.find_outcome(name); taker != nullptr
+                                                     && *taker->message_shape().identity == *handler.shape().identity
+                                                     && !takes_outcome(taker, handler.shape, *handler.result_type))
       throw invalid_argument(
-        "the actor " + type.name + " handles completed<" + name
+        "the actor " + type.name + " handles outcome_of<" + name
         + ", Value>, but the handler of that effect does not return this Value: use the same type in both");
 }
 
@@ -131,20 +130,6 @@ void check_options(const durable_options& options, const std::vector<detail::dur
   }
   check_duration("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
                  std::chrono::years{10});
-}
-
-/// A client awaits a workflow by sending its read, so it needs the permission for that too.
-void check_continuations(const std::vector<detail::durable_type>& types, const durable_options& options) {
-  for (const auto& type : types) {
-    auto is_offered = [&](std::string_view message) {
-      return std::ranges::any_of(options.offers, [&](auto& x) { return x.type == type.name && x.message == message; });
-    };
-    for (const auto& each : type.handlers)
-      if (each.continuation != nullptr && is_offered(each.message) && !is_offered(each.continuation))
-        throw invalid_argument("the message " + each.message + " of " + type.name
-                               + " is offered, but its callers wait for " + each.continuation
-                               + ", which is not: offer that read too");
-  }
 }
 
 /// Returns an empty string unless the request changes the cluster metadata.
@@ -178,10 +163,12 @@ struct client_accessor : durable_client {
 
 class durable_parts_impl final : public detail::durable_parts {
 public:
-  durable_parts_impl(row_store store, std::shared_ptr<const application> app, std::shared_ptr<route_target> target,
-                     durable_options options, detail::durable_setup setup, local_release release)
+  durable_parts_impl(row_store store, std::shared_ptr<const application> app, std::shared_ptr<host_metrics> counters,
+                     std::shared_ptr<route_target> target, durable_options options, detail::durable_setup setup,
+                     local_release release)
     : store_{std::move(store)},
       app_{std::move(app)},
+      counters_{std::move(counters)},
       target_{std::move(target)},
       options_{std::move(options)},
       setup_{std::move(setup)},
@@ -226,7 +213,7 @@ public:
 private:
   row_store store_;
   std::shared_ptr<const application> app_;
-  std::shared_ptr<host_metrics> counters_ = std::make_shared<host_metrics>(*app_);
+  std::shared_ptr<host_metrics> counters_;
   std::shared_ptr<route_target> target_;
   durable_options options_; ///< Includes the library's routes; the effects have been moved out.
   detail::durable_setup setup_;
@@ -271,7 +258,6 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
                                                                         const durable_setup& setup) try {
   durable::check_types(types);
   durable::check_options(options, types);
-  durable::check_continuations(types, options);
   auto release = durable::prepare_release(types, options, setup.directory);
   if (!release)
     return release.error();
@@ -300,11 +286,13 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
   store_options store_settings{.directory = setup.directory,
                                .memory_bytes = durable::store_memory_bytes(options.memory_bytes),
                                .dedicated_threads = setup.dedicated_threads};
-  auto store = open_store(system, store_settings, durable::make_rules(app));
+  auto counters = std::make_shared<durable::host_metrics>(*app);
+  auto store = open_store(system, store_settings, durable::make_rules(app, counters));
   if (!store)
     return store.error();
-  return std::unique_ptr<durable_parts>{std::make_unique<durable::durable_parts_impl>(
-    std::move(store).value(), std::move(app), std::move(target), std::move(options), setup, *std::move(release))};
+  return std::unique_ptr<durable_parts>{
+    std::make_unique<durable::durable_parts_impl>(std::move(store).value(), std::move(app), std::move(counters),
+                                                  std::move(target), std::move(options), setup, *std::move(release))};
 } catch (const failure& error) {
   return error;
 }

@@ -64,6 +64,10 @@ public:
         check(what, {status::key_conflict, response.reason});
       if (is_write && response.code == "result_lost") // a retry would be applied again once its key has expired
         throw command_exit{exit_status::outcome_unknown, "the result of " + what + " is lost: " + response.reason};
+      if (response.code == "broken_promise")
+        throw command_exit{exit_status::outcome_unknown, what + " was applied, but has no result: " + response.reason};
+      if (response.code == "workflow_failed")
+        throw rejection(what + " was applied, but its workflow has failed: " + response.reason);
       if (response.code == "not_yet")
         throw rejection(response.reason);
       auto problem = actor_json::parse(response.content, nullptr, false);
@@ -141,8 +145,9 @@ void print_item(const std::string& section, const view_json& item) {
   auto has_content = item.at("content_error") == "" && (is_row || !item.at("content").is_null());
   std::cout << " " << (is_history ? time(" ", "time_ms") : "") << (is_row ? data("key") + ":" : part(" ", "name", ":"))
             << part(" ", "message") << (has_content ? data("content") : "")
-            << peer(is_history || section == "waiting_asks" ? " from " : " to ", item) << part(" (", "status", ")")
-            << part("\n    omitted:  ", "content_error") << part("\n    reason:   ", "error");
+            << peer(is_history || section == "waiting_asks" || section == "promises" ? " from " : " to ", item)
+            << part(" (", "status", ")") << part("\n    omitted:  ", "content_error")
+            << part("\n    reason:   ", "error");
   if (is_history)
     std::cout << (item.at("attempts") == 1 ? "" : part("\n    runs:     ", "attempts"))
               << part("\n    trace:    ", "id");
@@ -358,6 +363,17 @@ void run_repair(const options& opts) {
     warn_of_other_suspensions(opts, api);
 }
 
+void show_oldest_wait(const actor_json& type, const std::string& kind, const char* preposition) {
+  auto oldest = type.value("oldest_" + kind, actor_json{});
+  if (oldest.is_null())
+    return;
+  std::cout << "Oldest " << kind << ": "
+            << actor_label(actor_json{{"type", type.at("type")}, {"name", oldest.at("actor")}}) << ", "
+            << one_line(oldest.at("message"))
+            << (oldest.at("peer").is_null() ? "" : preposition + actor_label(oldest.at("peer"))) << ", since "
+            << format_time(oldest.at("time_ms").get<std::uint64_t>()) << '\n';
+}
+
 void show_actor_types(const options& opts) {
   auto text = actor_api_client{opts}.request("counting the actors", "GET", "/v1/actors");
   if (opts.json) {
@@ -369,6 +385,8 @@ void show_actor_types(const options& opts) {
              {"OUTBOX", "outbox", true},
              {"TIMERS", "timers", true},
              {"EFFECTS", "effects", true},
+             {"ASKS", "asks", true},
+             {"PROMISES", "promises", true},
              {"PROBLEMS", "", true}}};
   const auto response = actor_json::parse(text);
   for (const auto& type : response.at("types")) {
@@ -376,9 +394,14 @@ void show_actor_types(const options& opts) {
     value problems{count("dead_letters") + count("failing_effects") + count("waiting_messages")
                    + count("waiting_timers") + count("suspended")};
     all.rows.push_back({one_line(type.at("type")), count("actors"), count("outbox"), count("timers"), count("effects"),
+                        count("asks"), count("promises"),
                         problems.displayed_as(problems.text(), problems.text() == "0" ? tone::plain : tone::warning)});
   }
   screen{}.write(all);
+  for (const auto& type : response.at("types")) {
+    show_oldest_wait(type, "ask", " to ");
+    show_oldest_wait(type, "promise", " from ");
+  }
   for (const auto& type : response.at("types"))
     for (const auto& each : type.value("suspended_handlers", actor_json::array()))
       screen{}.write((each.at("handler") == "" ? "The type " : "The handler " + one_line(each.at("handler")) + " of ")

@@ -11,11 +11,19 @@ namespace example::shop {
 
 using cart_items = std::map<std::string, std::uint32_t>; ///< Pieces by article.
 
-// clang-format off
-struct set_item { std::string article; std::uint32_t pieces = 0; }; KOMMANDER_FIELDS(set_item, article, pieces)
-struct check_out {};                                                KOMMANDER_FIELDS(check_out)
-struct cart_changed { cart_items items; };                          KOMMANDER_FIELDS(cart_changed, items)
-// clang-format on
+struct set_item {
+  std::string article;
+  std::uint32_t pieces = 0;
+};
+KOMMANDER_FIELDS(set_item, article, pieces)
+
+struct check_out {};
+KOMMANDER_FIELDS(check_out)
+
+struct cart_changed {
+  cart_items items;
+};
+KOMMANDER_FIELDS(cart_changed, items)
 
 struct cart {
   cart_items items;

@@ -2,69 +2,109 @@
 #include <kommander/service.hpp>
 
 #include <cstdint>
-#include <optional>
-#include <string>
 
-using kommander::completed, kommander::context, kommander::not_yet, kommander::rejected, kommander::rejection;
+using kommander::context;
+using kommander::outcome_of;
+using kommander::rejection;
 
-// clang-format off
-struct debit { std::uint32_t cents = 0; };     KOMMANDER_FIELDS(debit, cents)
-struct credit { std::uint32_t cents = 0; };    KOMMANDER_FIELDS(credit, cents)
-struct give_back { std::uint32_t cents = 0; }; KOMMANDER_FIELDS(give_back, cents)
-struct close_account {};                       KOMMANDER_FIELDS(close_account)
+struct debit {
+  std::uint32_t cents = 0;
+};
+KOMMANDER_FIELDS(debit, cents)
+
+struct credit {
+  std::uint32_t cents = 0;
+};
+KOMMANDER_FIELDS(credit, cents)
+
+struct give_back {
+  std::uint32_t cents = 0;
+};
+KOMMANDER_FIELDS(give_back, cents)
+
+struct close_account {};
+KOMMANDER_FIELDS(close_account)
 
 struct account {
   std::int64_t balance = 0;
   bool is_closed = false;
 
-  std::int64_t on(const debit& x) { return x.cents <= balance ? balance -= x.cents : throw rejection{"not enough money"}; }
-  void on(const credit& x) { balance += is_closed ? throw rejection{"the account is closed"} : x.cents; }
-  void on(const give_back& x) { balance += x.cents; } // a compensation must not be rejected
-  void on(const close_account&) { is_closed = true; }
+  std::int64_t on(const debit& request) {
+    if (request.cents > balance)
+      throw rejection{"not enough money"};
+    balance -= request.cents;
+    return balance;
+  }
+
+  void on(const credit& request) {
+    if (is_closed)
+      throw rejection{"the account is closed"};
+    balance += request.cents;
+  }
+
+  /// A compensation, so it must not be rejected.
+  void on(const give_back& request) {
+    balance += request.cents;
+  }
+
+  void on(const close_account&) {
+    is_closed = true;
+  }
 };
 KOMMANDER_FIELDS(account, balance, is_closed)
 KOMMANDER_DURABLE(account, debit, credit, give_back, close_account)
 
-struct pay { kommander::ref<account> from, to; std::uint32_t cents = 0; }; KOMMANDER_FIELDS(pay, from, to, cents)
-struct get_result {};                                                      KOMMANDER_FIELDS(get_result)
+/// Responds with the payer's new balance.
+struct pay {
+  kommander::ref<account> from;
+  kommander::ref<account> to;
+  std::uint32_t cents = 0;
+};
+KOMMANDER_FIELDS(pay, from, to, cents)
 
 struct payment {
-  std::optional<pay> wanted;
-  std::int64_t rest = 0; // the payer's new balance
-  bool is_paid = false;
-  std::optional<std::string> error;
+  pay wanted;
+  std::int64_t new_balance = 0;
+  kommander::promise<std::int64_t> response;
 
-  auto on(const pay& x, context& ctx) {
-    if (wanted) throw rejection{"the payment exists"};
-    if (!x.to.is_valid()) throw rejection{"the receiver has no valid name"};
-    wanted = x;
-    ctx.ask(x.from, debit{x.cents});
-    return ctx.wait_for(get_result{});
+  auto on(const pay& request, context& ctx) {
+    if (response.pending())
+      throw rejection{"the payment is in progress"};
+    if (!request.to.is_valid())
+      throw rejection{"the receiver has no valid name"};
+    wanted = request;
+    ctx.ask(wanted.from, debit{wanted.cents});
+    response = ctx.make_promise<std::int64_t>();
+    return response;
   }
-  void on(const rejected<debit>& x) { error = x.reason; }
-  void on(const completed<debit, std::int64_t>& x, context& ctx) {
-    rest = x.value;
-    ctx.ask(wanted->to, credit{x.message.cents});
+
+  void on(const outcome_of<debit, std::int64_t>& result, context& ctx) {
+    if (result.ok()) {
+      new_balance = result.value();
+      ctx.ask(wanted.to, credit{wanted.cents});
+    } else {
+      response.reject(result.reason());
+      ctx.destroy();
+    }
   }
-  void on(const completed<credit>&) { is_paid = true; }
-  void on(const rejected<credit>& x, context& ctx) {
-    error = x.reason;
-    ctx.send(wanted->from, give_back{x.message.cents});
-  }
-  std::int64_t on(const get_result&) const {
-    if (error) throw rejection{*error};
-    if (!is_paid) throw not_yet{};
-    return rest;
+
+  void on(const outcome_of<credit>& result, context& ctx) {
+    if (result.ok()) {
+      response.deliver(new_balance);
+    } else {
+      ctx.send(wanted.from, give_back{wanted.cents});
+      response.reject(result.reason());
+    }
+    ctx.destroy();
   }
 };
-KOMMANDER_FIELDS(payment, wanted, rest, is_paid, error)
-KOMMANDER_DURABLE(payment, pay, get_result)
-// clang-format on
+KOMMANDER_FIELDS(payment, wanted, new_balance, response)
+KOMMANDER_DURABLE(payment, pay)
 
 void run(kommander::service& app) {
   kommander::durable_options options;
   options.offer_http<account, credit, close_account>();
-  options.offer_http<payment, pay, get_result>();
+  options.offer_http<payment, pay>();
   app.start_durable<account, payment>(options);
   app.serve();
 }

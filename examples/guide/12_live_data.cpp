@@ -5,24 +5,38 @@
 #include <iostream>
 #include <string>
 
-// clang-format off
-struct say { std::string text; };              KOMMANDER_FIELDS(say, text)
-struct get_lines { std::uint64_t after = 0; }; KOMMANDER_FIELDS(get_lines, after)
-struct get_count {};                           KOMMANDER_FIELDS(get_count)
+struct say {
+  std::string text;
+};
+KOMMANDER_FIELDS(say, text)
+
+struct get_lines {
+  std::uint64_t after = 0;
+};
+KOMMANDER_FIELDS(get_lines, after)
+
+struct get_count {};
+KOMMANDER_FIELDS(get_count)
 
 struct room {
   kommander::table<std::uint64_t, std::string> lines;
 
-  void on(const say& x) { lines.put(lines.size() + 1, x.text); }
-  std::uint64_t on(const get_count&) const { return lines.size(); }
-  auto on(const get_lines& x) const {
-    if (x.after >= lines.size()) throw kommander::not_yet{};
-    return lines.list(100, x.after + 1);
+  void on(const say& request) {
+    lines.put(lines.size() + 1, request.text);
+  }
+
+  std::uint64_t on(const get_count&) const {
+    return lines.size();
+  }
+
+  auto on(const get_lines& request) const {
+    if (request.after >= lines.size())
+      throw kommander::not_yet{};
+    return lines.list(100, request.after + 1);
   }
 };
 KOMMANDER_FIELDS(room, lines)
 KOMMANDER_DURABLE(room, say, get_lines, get_count)
-// clang-format on
 
 void run(kommander::service& app) {
   kommander::durable_options options;

@@ -5,10 +5,16 @@
 #include <optional>
 #include <string>
 
-// clang-format off
-struct buy { int seat = 0; std::string customer; };  KOMMANDER_FIELDS(buy, seat, customer)
-struct get_owner { int seat = 0; };                  KOMMANDER_FIELDS(get_owner, seat)
-// clang-format on
+struct buy {
+  int seat = 0;
+  std::string customer;
+};
+KOMMANDER_FIELDS(buy, seat, customer)
+
+struct get_owner {
+  int seat = 0;
+};
+KOMMANDER_FIELDS(get_owner, seat)
 
 struct concert {
   int seats = 100;

@@ -5,29 +5,69 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 
 namespace tickets {
 
 inline constexpr int price = 2500; // cents
 
-// clang-format off
 // From customers
-struct deposit { int cents = 0; };                      KOMMANDER_FIELDS(deposit, cents)
-struct get_balance {};                                  KOMMANDER_FIELDS(get_balance)
-struct reserve { int seat = 0; std::string customer; int seconds = 600; };
+struct deposit {
+  int cents = 0;
+};
+KOMMANDER_FIELDS(deposit, cents)
+
+struct get_balance {};
+KOMMANDER_FIELDS(get_balance)
+
+struct reserve {
+  int seat = 0;
+  std::string customer;
+  int seconds = 600;
+};
 KOMMANDER_FIELDS(reserve, seat, customer, seconds)
-struct pay { int seat = 0; };                           KOMMANDER_FIELDS(pay, seat)
-struct get_seat { int seat = 0; };                      KOMMANDER_FIELDS(get_seat, seat)
-struct await_seat { int seat = 0; };                    KOMMANDER_FIELDS(await_seat, seat)
+
+struct pay {
+  int seat = 0;
+};
+KOMMANDER_FIELDS(pay, seat)
+
+struct get_seat {
+  int seat = 0;
+};
+KOMMANDER_FIELDS(get_seat, seat)
+
+struct await_seat {
+  int seat = 0;
+};
+KOMMANDER_FIELDS(await_seat, seat)
+
 // From timers and other actors
-struct expire { int seat = 0; };                        KOMMANDER_FIELDS(expire, seat)
-struct charge { int seat = 0; int cents = 0; };         KOMMANDER_FIELDS(charge, seat, cents)
+struct expire {
+  int seat = 0;
+};
+KOMMANDER_FIELDS(expire, seat)
+
+struct charge {
+  int seat = 0;
+  int cents = 0;
+};
+KOMMANDER_FIELDS(charge, seat, cents)
+
 // An effect
-struct mail { int seat = 0; std::string customer; };    KOMMANDER_FIELDS(mail, seat, customer)
+struct mail {
+  int seat = 0;
+  std::string customer;
+};
+KOMMANDER_FIELDS(mail, seat, customer)
+
 // A row of a table
-struct booking { std::string customer; std::string state; };  KOMMANDER_FIELDS(booking, customer, state)
-// clang-format on
+struct booking {
+  std::string customer;
+  std::string state;
+};
+KOMMANDER_FIELDS(booking, customer, state)
 
 inline void require(bool holds, const char* reason) {
   if (!holds)
@@ -56,6 +96,7 @@ KOMMANDER_DURABLE(wallet, deposit, charge, get_balance)
 
 struct concert {
   kommander::table<int, booking> seats;
+  std::map<int, kommander::promise<std::string>> payments; // by seat
 
   void on(const reserve& order, kommander::context& ctx) {
     require(order.seat >= 1 && order.seat <= 100, "seats are numbered 1 to 100");
@@ -75,17 +116,22 @@ struct concert {
     seats.put(order.seat, {found->customer, "paying"});
     ctx.cancel(std::to_string(order.seat));
     ctx.ask<wallet>(found->customer, charge{order.seat, price});
-    return ctx.wait_for(await_seat{order.seat});
+    payments[order.seat] = ctx.make_promise<std::string>();
+    return payments[order.seat];
   }
 
-  void on(const kommander::completed<charge>& paid, kommander::context& ctx) {
-    auto customer = seats.get(paid.message.seat).value().customer;
-    seats.put(paid.message.seat, {customer, "sold"});
-    ctx.emit(mail{paid.message.seat, customer});
-  }
-
-  void on(const kommander::rejected<charge>& failed) {
-    seats.erase(failed.message.seat);
+  void on(const kommander::outcome_of<charge>& result, kommander::context& ctx) {
+    auto seat = result.message.seat;
+    auto customer = seats.get(seat).value().customer;
+    if (result.ok()) {
+      seats.put(seat, {customer, "sold"});
+      ctx.emit(mail{seat, customer});
+      payments[seat].deliver("sold: " + customer);
+    } else {
+      seats.erase(seat);
+      payments[seat].reject(result.reason());
+    }
+    payments.erase(seat);
   }
 
   std::string on(const get_seat& request) const {
@@ -99,7 +145,7 @@ struct concert {
     return on(get_seat{request.seat});
   }
 };
-KOMMANDER_FIELDS(concert, seats)
+KOMMANDER_FIELDS(concert, seats, payments)
 KOMMANDER_DURABLE(concert, reserve, expire, pay, get_seat, await_seat)
 
 } // namespace tickets

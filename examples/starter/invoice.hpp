@@ -17,7 +17,7 @@ struct pay {
 };
 KOMMANDER_FIELDS(pay, card, cents)
 
-/// Responds with the receipt. Waits while a payment is in progress.
+/// Responds with the receipt, whoever has paid. Waits while a payment is in progress.
 struct get_receipt {};
 KOMMANDER_FIELDS(get_receipt)
 
@@ -28,41 +28,45 @@ struct charge {
 };
 KOMMANDER_FIELDS(charge, card, cents)
 
-enum class phase { open, charging, paid, declined };
-KOMMANDER_ENUM(phase, open, charging, paid, declined)
+/// After `unknown`, the card may have been charged. An operator must ask the provider, and then correct the state.
+enum class phase { open, charging, paid, declined, unknown };
+KOMMANDER_ENUM(phase, open, charging, paid, declined, unknown)
 
 struct invoice {
   phase state = phase::open;
   std::string receipt;
+  kommander::promise<std::string> payment; // the response to the current `pay`
 
   auto on(const pay& request, kommander::context& here) {
     if (request.cents < 1)
       throw kommander::rejection{"the amount must be at least one cent"};
-    if (state == phase::charging || state == phase::paid)
+    if (state != phase::open && state != phase::declined)
       throw kommander::rejection{"the invoice already has a payment"};
     state = phase::charging;
     here.emit(charge{request.card, request.cents}); // runs only after the new state is committed
-    return here.wait_for(get_receipt{});
+    payment = here.make_promise<std::string>();
+    return payment;
   }
 
-  void on(const kommander::completed<charge, std::string>& outcome) {
-    state = phase::paid;
-    receipt = outcome.value;
-  }
-
-  void on(const kommander::rejected<charge>&) {
-    state = phase::declined;
+  void on(const kommander::outcome_of<charge, std::string>& result) {
+    if (result.ok()) {
+      state = phase::paid;
+      receipt = result.value();
+    } else {
+      state = result.is_unknown() ? phase::unknown : phase::declined;
+    }
+    payment.deliver(result);
   }
 
   std::string on(const get_receipt&) const {
     if (state == phase::charging)
       throw kommander::not_yet{};
     if (state != phase::paid)
-      throw kommander::rejection{state == phase::declined ? "the card was declined" : "the invoice is unpaid"};
+      throw kommander::rejection{"the invoice has no receipt"};
     return receipt;
   }
 };
-KOMMANDER_FIELDS(invoice, state, receipt)
+KOMMANDER_FIELDS(invoice, state, receipt, payment)
 KOMMANDER_DURABLE(invoice, pay, get_receipt)
 
 /// Returns the options that the program and its tests share. A charge is retried until the provider accepts or declines it.

@@ -16,11 +16,12 @@ constexpr auto require = testing::cluster::require;
 
 void a_declined_invoice_can_be_paid_once() {
   testing::standalone_actor<invoice> bill;
-  bill.call(pay{"expired", 500});
+  auto first = bill.call_async(pay{"expired", 500});
   bill.reject<charge>("declined");
-  bill.call(pay{"visa", 500});
+  auto second = bill.call_async(pay{"visa", 500});
   bill.complete<charge>("receipt-1");
-  require(*bill.call(get_receipt{}) == "receipt-1", "the second card pays the invoice");
+  require(first->value->error().message == "declined", "the first caller learns that the card was declined");
+  require(second->value->value() == "receipt-1", "the second card pays the invoice");
   require(!bill.call(pay{"visa", 500}) && bill.pending_calls<charge>().empty(), "a paid invoice is not charged again");
 }
 
@@ -30,11 +31,12 @@ void a_payment_survives_a_crash_of_the_leader() {
   auto provider = nodes.script<charge, std::string>();
   provider.hang().fail("HTTP status 503").complete("receipt-1");
 
-  nodes.call<invoice>("1", pay{"visa", 500}, {.wait = 1s}); // virtual time
+  auto payment = nodes.call_async<invoice>("1", pay{"visa", 500}, {.wait = 2min});
+  nodes.run_for(1s); // virtual time
   require(provider.attempts().size() == 1, "the first attempt is in flight");
   nodes.crash(nodes.leader_of<invoice>("1"));
 
-  require(*nodes.call<invoice>("1", get_receipt{}, {.wait = 2min}) == "receipt-1", "another node finishes the payment");
+  require(*nodes.await(payment, 2min) == "receipt-1", "another node finishes the payment");
   for (const auto& attempt : provider.attempts())
     require(attempt.info.id == provider.attempts().front().info.id, "the provider can deduplicate the attempts");
 }

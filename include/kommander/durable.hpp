@@ -43,7 +43,7 @@
 ///
 /// Each message needs a public `on(const Message&)` or `on(const Message&, kommander::context&)`, which returns the
 /// response. A `const` handler with no context or a `const` one is a *read* and appends no entry. To reject a message,
-/// `throw rejection{reason}`. Any exception rolls the actor back. Handlers for `completed`, `rejected` and `unknown`
+/// `throw rejection{reason}`. Any exception rolls the actor back. Handlers for an `outcome_of`
 /// are found without being listed.
 ///
 /// Actors run in parallel. A handler may run several times for a message, so use `context::emit` for side effects.
@@ -78,8 +78,9 @@ inline constexpr std::size_t durable_outcome_bytes_max = std::size_t{3} << 19;
 inline constexpr std::size_t outbox_messages_max = 10'000;
 /// The corresponding limit on the total size of an actor's undelivered messages.
 inline constexpr std::size_t outbox_bytes_max = std::size_t{64} << 20;
-/// Limit on the asks that wait at one actor for a read. Further ones are rejected before they have any effect.
-inline constexpr std::size_t waiting_asks_max = 256;
+/// Limit on an actor's pending promises. A request that would exceed it fails with `proposal_queue_full`, and a message
+/// or timer waits.
+inline constexpr std::size_t pending_promises_max = 4096;
 
 // -- within a handler -------------------------------------------------------------------------------------------------
 
@@ -105,36 +106,148 @@ struct ref {
   }
 };
 
-/// The outcome of a successful `context::ask` or effect. `Value` is the return type of the receiver's handler or of the
-/// effect's function. An actor that handles it must also handle `rejected<Message>`.
+/// How an ask or an effect has ended: with a value, with a rejection, or unknown (include/reference/durable-workflows.md).
+/// A message from `context::send` has an outcome only if it is rejected. `Value` is the return type of the receiver's
+/// handler or of the effect's function. Omit it if there is none, or if the actor does not need it.
+///
+/// The handler must check the outcome: with `ok` or `is_rejected`, and an unknown one with `is_unknown`. Otherwise it
+/// fails. If a handler fails or is missing, or if its actor has been destroyed, the outcome becomes a dead letter.
 template <class Message, class Value>
-struct completed {
+class outcome_of : public detail::outcome_base {
+public:
   Message message; ///< The original message or effect.
-  Value value;     ///< What the call has returned.
+
+  /// True if the call has succeeded.
+  [[nodiscard]] bool ok() const noexcept {
+    return check_for(detail::handler_kind::completed);
+  }
+
+  /// True if the call has succeeded.
+  explicit operator bool() const noexcept {
+    return ok();
+  }
+
+  /// True if the call has failed for certain: the receiver has thrown, its workflow has failed, or the effect's function
+  /// has thrown a `rejection`.
+  [[nodiscard]] bool is_rejected() const noexcept {
+    return check_for(detail::handler_kind::rejected);
+  }
+
+  /// True if the call may or may not have taken effect: an effect was cancelled or has used up its attempts, a promise
+  /// was broken, or an operator has purged the call.
+  [[nodiscard]] bool is_unknown() const noexcept {
+    return check_for(detail::handler_kind::unknown);
+  }
+
+  /// Returns what the call has returned. Throws `std::logic_error` if it has failed.
+  decltype(auto) value() const {
+    require_success();
+    if constexpr (!std::is_void_v<Value>)
+      return std::as_const(*value_);
+  }
+
+  /// Returns why the call has failed, in up to 1,024 bytes. Empty after a success.
+  [[nodiscard]] const std::string& reason() const noexcept {
+    return content_.reason;
+  }
+
+  /// True if the receiver's handler has failed unexpectedly, rather than throwing a `rejection`.
+  [[nodiscard]] bool is_bug() const noexcept {
+    return content_.is_bug;
+  }
+
+  /// True if the call has succeeded, or if it has started a workflow that failed only later. In contrast to a handler
+  /// that throws, such a workflow has not been rolled back.
+  [[nodiscard]] bool is_applied() const noexcept {
+    return content_.is_applied || content_.kind == detail::handler_kind::completed;
+  }
+
+  /// Returns the `effect_info::id` of all attempts, by which to look them up or undo them. Empty for a message.
+  [[nodiscard]] const std::string& id() const noexcept {
+    return content_.id;
+  }
+
+  /// States that the handler does the same however the call has ended.
+  void ignore() const noexcept {
+    is_checked_ = true;
+  }
+
+private:
+  template <class>
+  friend class detail::object_of;
+
+  outcome_of(Message original, const detail::call_outcome& content)
+    : outcome_base{content},
+      message{std::move(original)} {}
+
+  std::optional<std::conditional_t<std::is_void_v<Value>, std::monostate, Value>> value_;
 };
 
-/// The outcome of a successful call that returns nothing, or whose value the actor does not need.
-template <class Message>
-struct completed<Message, void> {
-  Message message; ///< The original message or effect.
-};
+/// The response to a request that a later handler delivers (include/reference/durable-workflows.md). A handler gets one from
+/// `context::make_promise`, keeps a copy in the actor's state, and returns it. Its caller, and every retry with the
+/// same idempotency key, then gets the result, even after `destroy`.
+///
+/// The first result counts: the functions that settle a promise do nothing unless it is pending. They work only within a
+/// handler that is not `const`. A promise that is overwritten, erased or destroyed while it is pending is *broken*.
+template <class T = void>
+class promise : public detail::promise_base {
+public:
+  using value_type = T; ///< What the caller receives.
 
-/// The outcome of a message whose receiver (`context::sender`) has thrown, or of an effect whose function has thrown a
-/// `rejection`. If unhandled, or if the caller has been destroyed, it becomes a dead letter.
-template <class Message>
-struct rejected {
-  Message message;     ///< The original message.
-  std::string reason;  ///< The exception's message, up to 1,024 bytes.
-  bool is_bug = false; ///< True if the receiver's handler failed unexpectedly, rather than throwing a `rejection`.
-};
+  /// `pending()` is true from `context::make_promise` until this promise or a copy of it is settled.
+  using promise_base::pending;
 
-/// The outcome of a call that may or may not have taken effect: an effect that was cancelled or has used up its attempts,
-/// or an asked workflow that was destroyed before it had a result. If unhandled, it becomes a dead letter.
-template <class Message>
-struct unknown {
-  Message message;    ///< The original message or effect.
-  std::string reason; ///< Why the call has ended, up to 1,024 bytes.
-  std::string id; ///< The `effect_info::id` of all attempts, by which to look them up or undo them. Empty for an ask.
+  /// `reject(reason)` ends the request with `status::workflow_failed`. The actor's changes stay.
+  using promise_base::reject;
+
+  /// `abandon(reason)` ends the request with `status::broken_promise`, for a workflow that does not know its result.
+  using promise_base::abandon;
+
+  /// Responds with a value of up to `durable_message_bytes_max` bytes.
+  void deliver(const std::conditional_t<std::is_void_v<T>, std::monostate, T>& value) requires(!std::is_void_v<T>) {
+    settle(status::success, detail::encode_trimmed(value));
+  }
+
+  /// Responds without a value.
+  void deliver() requires std::is_void_v<T> {
+    settle(status::success, {});
+  }
+
+  /// Passes on how a call has ended, like `deliver`, `reject` or `abandon`. If the promise is pending, this counts as a
+  /// check of the outcome.
+  template <class Message, class Value>
+  void deliver(const outcome_of<Message, Value>& result) {
+    constexpr bool fits = std::is_void_v<T> || std::is_convertible_v<Value, T>;
+    static_assert(fits, "the outcome's Value is not that of the promise: check the outcome, and then call "
+                        "deliver(value) or reject(reason)");
+    if (!pending())
+      return;
+    result.ignore();
+    if (result.is_rejected())
+      reject(result.reason());
+    else if (result.is_unknown())
+      abandon("the outcome of " + std::string{detail::name_of<Message>()} + " is unknown: " + result.reason());
+    else if constexpr (std::is_void_v<T>)
+      deliver();
+    else if constexpr (fits)
+      deliver(result.value());
+  }
+
+  friend constexpr const char* kommander_type_name(detail::fields_of<promise>) noexcept {
+    return "promise";
+  }
+
+  template <class Self, class Visit>
+  friend void kommander_fields(detail::fields_of<promise>, Self& self, Visit& visit) {
+    visit("number", number_field(self));
+  }
+
+private:
+  friend class context;
+
+  static auto& number_field(auto& self) noexcept {
+    return self.number_;
+  }
 };
 
 /// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
@@ -147,12 +260,6 @@ struct idempotency_key {
 /// Throw this in a read to make the caller wait. The read runs again after the actor has changed. In any other handler it
 /// is a bug.
 struct not_yet {};
-
-/// The result of `context::wait_for`, for a handler to return.
-template <class Read>
-struct [[nodiscard]] deferred {
-  Read read; ///< The read whose result the caller receives.
-};
 
 /// Everything a handler can do besides changing its object. These actions commit atomically with the state change.
 /// Invalid arguments throw. Once the handler has returned, every function throws `std::logic_error`.
@@ -195,8 +302,8 @@ public:
     send<T>(to.name, message);
   }
 
-  /// Like `send`, but this actor later receives exactly one outcome: `completed<Message, Value>` with the handler's result,
-  /// or `rejected<Message>`. It must handle both. If it is destroyed first, the outcome becomes a dead letter.
+  /// Like `send`, but this actor later receives exactly one `outcome_of<Message, Value>`, with the handler's result or its
+  /// failure. If it is destroyed first, a read is cancelled, and any other outcome becomes a dead letter.
   template <class T, class Message>
   void ask(std::string_view name, const Message& message) {
     if constexpr (detail::check_message<T, Message>()) {
@@ -211,11 +318,13 @@ public:
     ask<T>(to.name, message);
   }
 
-  /// Return this from a handler to commit now, and to respond later with the result of `read`, which throws `not_yet` until
-  /// then. If the wait fails, the caller gets `status::accepted`, and nothing is cancelled.
-  template <class Read>
-  deferred<Read> wait_for(Read read) {
-    return {std::move(read)};
+  /// Creates the promise for the current request. The handler must return it, and either settle it or keep it in the
+  /// actor's state. Throws for a second one.
+  template <class T = void>
+  [[nodiscard]] promise<T> make_promise() {
+    promise<T> made;
+    made.number_ = current().make_promise();
+    return made;
   }
 
   /// Sends a message to `sender()`. Throws if there is none, or if its type has no handler for the message.
@@ -247,14 +356,14 @@ public:
   }
 
   /// Cancels the timer or pending effect with this name, if there is one. A timer's message will not arrive, even if it is
-  /// already due. An effect starts no further attempt, and ends in `unknown` after this handler.
+  /// already due. An effect starts no further attempt, and its outcome follows this handler, as unknown.
   void cancel(std::string_view name) {
     current().cancel(name);
   }
 
   /// Schedules an external call, such as a payment, which the handler from `durable_options::on_effect` makes after the
-  /// commit. It ends in one `completed`, `rejected` or `unknown`. Throws if this node has no such handler, or if that
-  /// returns a value and this actor does not handle `completed`.
+  /// commit. It ends in one `outcome_of<Effect, Value>`. Throws if this node has no such handler, or if that returns a
+  /// value and this actor does not handle the outcome.
   ///
   /// `key`, such as an order number, replaces the random `effect_info::id`. It stays the same if a handler runs again after
   /// a restore. Only the service deduplicates by it: each `emit` is a call of its own.
@@ -270,7 +379,7 @@ public:
   }
 
   /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
-  /// object. Sent messages, effects and idempotency keys are kept. A later timer, `ask` or `table::put` throws.
+  /// object. Sent messages, effects, idempotency keys and results are kept, and pending promises are broken. A later timer, `ask` or `table::put` throws.
   void destroy() {
     current().destroy();
   }
@@ -389,8 +498,9 @@ struct actor_output {
 
 /// One element of an `actor_section`. Fields that do not apply are empty or 0. Times are log times since 1970.
 struct actor_item {
-  std::string name = {}; ///< Name of a timer or effect, scope of a suspension, or source of a history entry.
-  std::string key = {};  ///< The key of a table row as JSON.
+  std::string name =
+    {}; ///< Name of a timer or effect, number of a promise, scope of a suspension, or source of an input.
+  std::string key = {};                ///< The key of a table row as JSON.
   std::optional<durable_id> peer = {}; ///< The other actor: a receiver, an asker or, in the history, a sender.
   std::string message = {};            ///< Type name of the message or effect, such as `take` or `rejected<take>`.
   std::string content = {};            ///< The message, effect or table value as JSON.
@@ -409,8 +519,8 @@ struct actor_item {
 
 /// A page of one kind of item.
 struct actor_section {
-  /// "suspensions", "dead_letters", "effects", "asks", "waiting_asks", "outbox", "timers", "history", or "table:" and a
-  /// field name. The section "messages" has the default value of each message, and is returned only on request.
+  /// "suspensions", "dead_letters", "effects", "asks", "promises", "waiting_asks", "outbox", "timers", "history", or
+  /// "table:" and a field name. The section "messages" has the default value of each message, and is returned only on request.
   std::string name;
   std::vector<actor_item> items = {};   ///< The history starts with its newest entry, and a table with its lowest key.
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
@@ -489,8 +599,8 @@ enum class repair_kind : std::uint8_t {
   set,     ///< Overwrites the fields of the state that `content` names.
   send,    ///< Runs the handler of `message` ahead of the actor's queue, even if its outbox is full.
   destroy, ///< Deletes the state, tables and timers, like `context::destroy`.
-  purge,   ///< Discards outgoing messages, the oldest to each receiver first. The sender gets no rejection.
-  /// Discards pending effects. They start no further attempt, and end in `unknown` if the actor awaits their outcome.
+  purge,   ///< Discards outgoing messages, the oldest to each receiver first. Their asks end as unknown.
+  /// Discards pending effects. They start no further attempt, and end as unknown if the actor awaits their outcome.
   purge_effects,
   purge_timers, ///< Cancels timers.
 };
@@ -545,6 +655,14 @@ struct repair_result {
 /// moving in a split or merge may be counted twice.
 struct count_actors {};
 
+/// An ask without an outcome, or a pending promise.
+struct open_wait {
+  std::string actor;                   ///< Name of the actor that has asked, or that has made the promise.
+  std::string message;                 ///< Type name of the message.
+  std::optional<durable_id> peer = {}; ///< The other actor: the receiver of the ask, or the asker of the promise.
+  std::chrono::milliseconds time{0};   ///< When it began, as log time since 1970.
+};
+
 /// Cluster-wide statistics for one actor type.
 struct type_counts {
   std::string type;                   ///< The type's name in `KOMMANDER_FIELDS`.
@@ -559,6 +677,11 @@ struct type_counts {
   std::uint64_t suspended = 0;        ///< Problems of the kind `suspended_actor`.
   /// Why handlers are suspended for all actors, by message or effect name. The empty name stands for the whole type.
   std::map<std::string, std::string> suspended_handlers = {};
+  std::uint64_t asks = 0;     ///< Asks of these actors that have no outcome yet, except for those of Kommander 0.10.
+  std::uint64_t promises = 0; ///< Pending promises.
+  /// The oldest of those asks, as of a few seconds ago. Unset without one, or without the grant `inspect` for all actors.
+  std::optional<open_wait> oldest_ask = {};
+  std::optional<open_wait> oldest_promise = {}; ///< Likewise, the oldest of those promises.
 };
 
 /// Response to `count_actors`.
@@ -662,9 +785,9 @@ struct durable_options {
   }
 
   /// Registers the handler of an effect (include/reference/durable-effects.md): a thread-safe function, which may block, or a
-  /// typed CAF actor. Either takes `(const Effect&, const effect_info&)`, and its result reaches the emitter as `completed`.
+  /// typed CAF actor. Either takes `(const Effect&, const effect_info&)`, and its result reaches the emitter as an `outcome_of`.
   /// A `rejection` (from an actor: the error `status::rejected`) asserts that no attempt with this id has succeeded, and
-  /// becomes `rejected`. Any other exception or error is retried as `policy` says.
+  /// ends the effect. Any other exception or error is retried as `policy` says.
   template <class Effect, class Handler>
   durable_options& on_effect(Handler handler, const effect_policy& policy = {}) {
     auto [slot, is_new] =

@@ -81,6 +81,10 @@ enum class status : std::uint8_t {
   accepted = 64,
   /// A waiting read has had no result within its timeout. Nothing has changed.
   not_yet = 65,
+  /// The request is applied, and its workflow has then failed. Unlike with `rejected`, the actor has not been rolled back.
+  workflow_failed = 66,
+  /// The request is applied, but its workflow has ended without a result. What it has done meanwhile is unknown.
+  broken_promise = 67,
 };
 
 /// What happened to a proposed entry.

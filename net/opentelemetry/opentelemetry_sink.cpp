@@ -61,7 +61,7 @@ void copy_span(const trace_span& from, otel::sdk::trace::Recordable& to) {
     to.SetAttribute(key, otel::nostd::string_view{as_utf8(value)});
   if (from.is_truncated)
     to.SetAttribute("kommander.truncated", true);
-  constexpr std::string_view ordinary[] = {"success", "accepted", "not_yet", "rejected"};
+  constexpr std::string_view ordinary[] = {"success", "accepted", "not_yet", "rejected", "workflow_failed"};
   if (std::ranges::count(ordinary, from.outcome) == 0)
     to.SetStatus(StatusCode::kError, from.outcome);
 }

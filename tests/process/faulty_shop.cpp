@@ -68,15 +68,13 @@ struct order {
     wanted.provider = x.provider;
     here.emit("payment", charge{x.provider, cents_per_instalment});
   }
-  void on(const kommander::completed<charge>&, context& here) {
+  void on(const kommander::outcome_of<charge>& result, context& here) {
+    if (result.is_rejected() || result.is_unknown()) {
+      phase = stage::unpaid;
+      return;
+    }
     phase = stage::delivered;
     here.cancel("reminder");
-  }
-  void on(const kommander::unknown<charge>&) {
-    phase = stage::unpaid;
-  }
-  void on(const kommander::rejected<charge>&) {
-    phase = stage::unpaid;
   }
   void on(const remind&) {}
 

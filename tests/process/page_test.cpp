@@ -56,8 +56,9 @@ struct desk {
       throw not_yet{};
   }
 
-  void on(const completed<await_open>&) {}
-  void on(const rejected<await_open>&) {}
+  void on(const outcome_of<await_open>& result) {
+    result.ignore();
+  }
 };
 KOMMANDER_FIELDS(desk, is_open, letters, files)
 KOMMANDER_DURABLE(desk, forward, letter, open_up, file_away, await_open)

@@ -48,13 +48,14 @@ struct item_builder {
   actor_item item = {};
 
   actor_item build() && {
-    if (stored.listed)
+    if (stored.listed && queue_of(stored.name) != due_queue::waits)
       item.problem = problem_id_of(stored.name, fingerprint_of(name.kind, stored.value));
     switch (name.kind) {
       case row_kind::suspension: read<incident>(); break;
       case row_kind::dead_letter: read<dead_letter>(); break;
       case row_kind::effect: read<effect_row>(); break;
       case row_kind::ask: read<ask_row>(); break;
+      case row_kind::promise: read<promise_row>(); break;
       case row_kind::waiting_ask: read<waiting_ask>(); break;
       case row_kind::outbox: read<envelope>(); break;
       case row_kind::timer: read<timer_row>(); break;
@@ -114,6 +115,15 @@ struct item_builder {
     }
   }
 
+  void add(const promise_row& x) {
+    if (x.asker)
+      set_message(x.message, name.actor);
+    item.message = x.message.type;
+    item.peer = x.asker;
+    item.name = std::to_string(message_number(stored.name));
+    item.time = time_of_number(message_number(stored.name));
+  }
+
   void add(const waiting_ask& x) {
     set_message(x.message, name.actor);
     item.peer = name.peer();
@@ -130,6 +140,11 @@ struct item_builder {
     item.status = x.effective_outcome().reason;
     item.peer = name.peer();
     item.time = time_of_number(x.position.number);
+    if (x.is_cancellation) {
+      item.message = x.message.type;
+      item.status = "cancels the ask";
+      return;
+    }
     set_message(x.message, kind == handler_kind::message ? *item.peer : name.actor, kind);
   }
 
@@ -268,7 +283,7 @@ struct view_reader {
 actor_section message_templates(const detail::durable_type& type) {
   actor_section found{"messages"};
   for (const auto& each : type.handlers)
-    if (each.kind == handler_kind::message) {
+    if (!each.is_outcome) {
       found.items.push_back({.message = each.message, .status = each.is_read ? "read" : "write"});
       set_content(found.items.back(), each.message_shape, bytes{std::string(1, '\0')}, // no fields, so all defaults
                   inspection_page_bytes / type.handlers.size());
@@ -343,10 +358,11 @@ failure_or<actor_details> read_actor_view(const application& app, const key_rows
   if (auto suspension = rows.get(name_of(row_kind::suspension, actor)))
     found.suspension = item_builder{app, *suspension, 0}.build().error;
 
-  std::vector<section_source> sources{
-    {"suspensions", row_kind::suspension},    {"dead_letters", row_kind::dead_letter}, {"effects", row_kind::effect},
-    {"asks", row_kind::ask, incarnation},     {"waiting_asks", row_kind::waiting_ask}, {"outbox", row_kind::outbox},
-    {"timers", row_kind::timer, incarnation}, {"history", row_kind::history}};
+  std::vector<section_source> sources{{"suspensions", row_kind::suspension}, {"dead_letters", row_kind::dead_letter},
+                                      {"effects", row_kind::effect},         {"asks", row_kind::ask, incarnation},
+                                      {"promises", row_kind::promise},       {"waiting_asks", row_kind::waiting_ask},
+                                      {"outbox", row_kind::outbox},          {"timers", row_kind::timer, incarnation},
+                                      {"history", row_kind::history}};
   for (const auto& each : *tables)
     sources.push_back({"table:" + each.name, row_kind::table, encode_number(each.head.number), &each});
   auto bytes_max = inspection_page_bytes / (request.section.empty() ? sources.size() : 1);

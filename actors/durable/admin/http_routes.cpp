@@ -162,6 +162,30 @@ typed_json json_of_suspension(const std::pair<std::string, std::string>& x) {
   return json_object({{"handler", json_text(x.first)}, {"reason", json_bytes(x.second)}});
 }
 
+typed_json json_of_id(const durable_id& actor) {
+  return json_object({{"type", json_text(actor.type)}, {"name", json_bytes(actor.name)}});
+}
+
+template <class T>
+typed_json json_or_null(const std::optional<T>& value, typed_json (*convert)(const T&)) {
+  return {value ? convert(*value).text : "null", [convert] {
+            auto schema = convert({}).schema();
+            schema["nullable"] = true;
+            return schema;
+          }};
+}
+
+typed_json json_of_peer(const std::optional<durable_id>& actor) {
+  return json_or_null(actor, json_of_id);
+}
+
+typed_json json_of_wait(const open_wait& x) {
+  return json_object({{"actor", json_bytes(x.actor)},
+                      {"message", json_text(x.message)},
+                      {"peer", json_of_peer(x.peer)},
+                      {"time_ms", json_number(x.time.count())}});
+}
+
 typed_json json_of_counts(const type_counts& x) {
   std::vector<std::pair<std::string, std::string>> handlers{x.suspended_handlers.begin(), x.suspended_handlers.end()};
   return json_object({{"type", json_text(x.type)},
@@ -174,19 +198,11 @@ typed_json json_of_counts(const type_counts& x) {
                       {"failing_effects", json_number(x.failing_effects)},
                       {"suspended", json_number(x.suspended)},
                       {"suspended_handlers", json_array(handlers, json_of_suspension)},
-                      {"dead_letters", json_number(x.dead_letters)}});
-}
-
-typed_json json_of_id(const durable_id& actor) {
-  return json_object({{"type", json_text(actor.type)}, {"name", json_bytes(actor.name)}});
-}
-
-typed_json json_of_peer(const std::optional<durable_id>& actor) {
-  return {actor ? json_of_id(*actor).text : "null", [] {
-            auto schema = json_of_id({}).schema();
-            schema["nullable"] = true;
-            return schema;
-          }};
+                      {"dead_letters", json_number(x.dead_letters)},
+                      {"asks", json_number(x.asks)},
+                      {"promises", json_number(x.promises)},
+                      {"oldest_ask", json_or_null(x.oldest_ask, json_of_wait)},
+                      {"oldest_promise", json_or_null(x.oldest_promise, json_of_wait)}});
 }
 
 typed_json json_of_output(const actor_output& x) {
@@ -395,7 +411,7 @@ detail::wait_options wait_options_of(const route_call& route) {
 /// A write waits only after its commit, so a limit must not report it as not applied.
 http_response wait_limit_error(bool is_read, const failure& limit) {
   constexpr auto* applied =
-    "the request is applied, but cannot wait for its result; attach again by its idempotency key or by the read: ";
+    "the request is applied, but cannot wait for its result; repeat it with its idempotency key to wait again: ";
   return http_error(is_read ? limit : failure{status::accepted, applied + limit.message});
 }
 

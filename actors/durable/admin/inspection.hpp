@@ -13,8 +13,8 @@
 namespace kommander::durable {
 
 /// Serves the `bytes` alternative of a `store_query`. Throws only on a disk error.
-bytes serve_inspection(const application& app, const bytes& payload, const machine_query& context,
-                       const partition_rows& rows);
+bytes serve_inspection(const application& app, const host_metrics& counters, const bytes& payload,
+                       const machine_query& context, const partition_rows& rows);
 
 /// Computes `resolve_request::fingerprint` from the listed row's value or, for a channel, from its oldest outbox row.
 /// Retries do not change the fingerprint.

@@ -205,8 +205,11 @@ private:
           return finish(types.error());
         if (details == problem_details::redacted)
           redact_reasons(*types);
-        for (auto& each : counts.types)
+        for (auto& each : counts.types) {
           each.suspended_handlers = (*types)[each.type];
+          if (details == problem_details::redacted)
+            each.oldest_ask = each.oldest_promise = std::nullopt;
+        }
         finish(counts);
       });
     };

@@ -56,20 +56,25 @@ bool has_fields(const bytes& message) {
 bool may_hold_data(const actor_response& response) {
   if (response.code == status::accepted) {
     auto rest = decode<continuation>(response.payload);
-    return !rest || has_fields(rest->read.payload);
+    return !rest || (!rest->is_promise && has_fields(rest->read.payload));
   }
   return !response.payload.empty() && response.payload.view() != erased_response;
 }
 
-std::optional<row_change> redact_key(const row& stored) {
+/// Redacts the `response` of a key or of a promise.
+template <class Row>
+std::optional<row_change> redact_response(const row& stored, actor_response Row::*response) {
   auto [content, guard] = unpack_guarded(stored.value);
-  auto key = decode<idempotency_row>(content);
-  if (!key || !stored.deadline || !may_hold_data(key->first))
+  auto found = decode<Row>(content);
+  if (!found || !stored.deadline)
     return std::nullopt;
-  auto code = is_applied(key->first) ? status::result_lost : key->first.code;
-  idempotency_row redacted{key->digest, {code, bytes{std::string{erased_response}}}};
+  auto& erased = (*found).*response;
+  if (!may_hold_data(erased))
+    return std::nullopt;
+  auto has_value = erased.code == status::success || erased.code == status::accepted;
+  erased = {has_value ? status::result_lost : erased.code, bytes{std::string{erased_response}}};
   return row_change{.name = stored.name,
-                    .value = pack_guarded({encode(redacted), guard}),
+                    .value = pack_guarded({encode(*found), guard}),
                     .deadline = std::chrono::floor<millis>(*stored.deadline)};
 }
 
@@ -103,7 +108,9 @@ std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
     return 0;
   switch (parts->kind) {
     case row_kind::record: return digest_of_record(rows, parts->actor);
-    // The record may have no deadline until these two kinds are gone.
+    // The record may have no deadline until these kinds are gone.
+    case row_kind::broken_promises:
+    case row_kind::purged_ask:
     case row_kind::garbage: return rows.get(name) || digest_of_record(rows, parts->actor) != 0;
     case row_kind::effect: return has_orphaned_effect(rows, parts->actor) || digest_of_record(rows, parts->actor) != 0;
     case row_kind::outbox: return rows.get(name) && is_in_transit(rows, *parts);
@@ -113,17 +120,27 @@ std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
 
 std::optional<redaction> redact_result(std::string_view name, const key_rows& rows) {
   auto parts = parse_name(name);
-  if (!parts || (parts->kind != row_kind::key && parts->kind != row_kind::history))
+  if (!parts || (parts->kind != row_kind::key && parts->kind != row_kind::result && parts->kind != row_kind::history))
     return std::nullopt;
   auto stored = rows.get(name);
   if (!stored)
     return std::nullopt;
-  auto is_key = parts->kind == row_kind::key;
-  auto change = is_key ? redact_key(*stored) : redact_history(*stored);
+  std::optional<row_change> change;
+  const char* description = nullptr;
+  if (parts->kind == row_kind::key) {
+    change = redact_response(*stored, &idempotency_row::first);
+    description = "keyed responses";
+  } else if (parts->kind == row_kind::result) {
+    change = redact_response(*stored, &result_row::response);
+    description = "workflow results";
+  } else {
+    change = redact_history(*stored);
+    description = "histories";
+  }
   if (!change)
     return std::nullopt;
   cleanup_change if_unchanged{*std::move(change), hash64(stored->value.view())};
-  return redaction{fmt::format("{} of {}", is_key ? "keyed responses" : "histories", parts->actor.type),
+  return redaction{fmt::format("{} of {}", description, parts->actor.type),
                    propose{.type = cleanup_type, .payloads = encode(cleanup_entry{{std::move(if_unchanged)}})}};
 }
 

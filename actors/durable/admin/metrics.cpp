@@ -40,6 +40,15 @@ metric_table empty_metric_table() {
            {"oldest_effect_seconds", "Age of the oldest effect that has not succeeded yet."}}};
 }
 
+metric_table empty_workflow_table() {
+  return {"workflow",
+          "type",
+          {{"asks", "Asks that have no outcome yet."},
+           {"promises", "Promises that are pending."},
+           {"oldest_ask_seconds", "Age of the oldest ask without an outcome, updated at least once a minute."},
+           {"oldest_promise_seconds", "Age of the oldest pending promise, updated at least once a minute."}}};
+}
+
 metric_row make_metric_row(const type_counts& stored, const type_metrics& live) {
   auto as_doubles = [](auto... values) { return std::vector<double>{static_cast<double>(values)...}; };
   return {stored.type, as_doubles(stored.actors, live.active, live.subscriptions, stored.outbox,
@@ -137,6 +146,24 @@ void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, 
       "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
   add(due_queue::effects, finding_code::effect_backlog, "Effect backlog of ",
       "Check the service that the effect handler calls. If it is healthy, raise effect_policy::concurrency.");
+}
+
+bool has_workflows(const detail::durable_type* type) {
+  auto may_wait = [](const detail::durable_handler& x) { return x.is_outcome || x.returns_promise; };
+  return type != nullptr && std::ranges::any_of(type->handlers, may_wait);
+}
+
+/// No age raises a finding, because a workflow may rightly wait for months.
+metric_row make_workflow_row(const host_metrics::snapshot& live, const type_counts& stored) {
+  metric_row row{stored.type, {static_cast<double>(stored.asks), static_cast<double>(stored.promises)}};
+  for (auto kind : {row_kind::ask, row_kind::promise}) {
+    millis age{0};
+    for (const auto& [partition, each] : live.backlogs)
+      if (auto found = each->oldest_waits.find({kind, stored.type}); found != each->oldest_waits.end())
+        age = std::max(age, each->time - found->second.time);
+    row.values.push_back(std::chrono::duration<double>{age}.count());
+  }
+  return row;
 }
 
 void add_suspended_actors(const host_metrics::snapshot& live, const type_counts& stored,
@@ -397,13 +424,18 @@ application_report build_report(const application& app, const host_metrics::snap
     add_problem(report.problems, finding_code::report_incomplete, "Durable actor metrics",
                 fmt::format("They omit {} rows, because there are too many types.", others->second),
                 "Use fewer types. The lists stay complete: kommanderctl actor problems");
+  auto workflows = empty_workflow_table();
   for (const auto& [type, stored] : counts_by_type(rows, type_names(app))) {
     auto it = live.types.find(type);
     report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
     add_suspended_actors(live, stored, report.problems);
     add_stored_problems(stored, live.last_errors, report.problems);
     add_backlog(live, stored, report);
+    if (has_workflows(app.find(type)))
+      workflows.rows.push_back(make_workflow_row(live, stored));
   }
+  if (!workflows.rows.empty())
+    report.tables.push_back(std::move(workflows));
   return report;
 }
 

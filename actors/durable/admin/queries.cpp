@@ -42,11 +42,14 @@ constexpr std::tuple<row_kind, bool, std::uint64_t type_counts::*> counted_rows[
   {row_kind::dead_letter, false, &type_counts::dead_letters},
   {row_kind::timer, false, &type_counts::timers},
   {row_kind::timer, true, &type_counts::waiting_timers},
+  {row_kind::ask, true, &type_counts::asks},
+  {row_kind::promise, true, &type_counts::promises},
   {row_kind::effect, false, &type_counts::effects},
   {row_kind::effect, true, &type_counts::failing_effects}};
 
 struct inspection_reader {
   const application& app;
+  const host_metrics& counters;
   const machine_query& context;
   const partition_rows& rows;
 
@@ -54,11 +57,15 @@ struct inspection_reader {
     return invalid_argument("an inspection query must go to the owner of its key hash");
   }
 
-  failure_or<bytes> operator()(const count_query&) const {
+  failure_or<bytes> operator()(const count_query& request) const {
     if (!context.keys)
       return wrong_partition_error();
     outbox_view outbox{rows, *context.keys};
-    return encode(count_response{context.keys->first, context.keys->last, outbox.counts(), type_names(app)});
+    count_response found{context.keys->first, context.keys->last, outbox.counts(), type_names(app)};
+    if (auto audited = request.with_names ? counters.backlog_of(context.partition) : nullptr)
+      for (const auto& [group, oldest] : audited->oldest_waits)
+        (group.first == row_kind::ask ? found.oldest_asks : found.oldest_promises).emplace(group.second, oldest);
+    return encode(found);
   }
 
   failure_or<bytes> operator()(const types_query&) const {
@@ -153,10 +160,10 @@ std::string describe_repair(const repair_actor& x) {
 
 } // namespace
 
-bytes serve_inspection(const application& app, const bytes& payload, const machine_query& context,
-                       const partition_rows& rows) {
+bytes serve_inspection(const application& app, const host_metrics& counters, const bytes& payload,
+                       const machine_query& context, const partition_rows& rows) {
   auto request = decode<inspection_query>(payload);
-  auto found = request ? std::visit(inspection_reader{app, context, rows}, *request)
+  auto found = request ? std::visit(inspection_reader{app, counters, context, rows}, *request)
                        : failure{request.error().code, "the leader cannot read the query: " + request.error().message};
   return encode(actor_response::of(found));
 }

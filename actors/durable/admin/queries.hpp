@@ -19,6 +19,7 @@ KOMMANDER_FIELDS(actor_item, name, key, peer, message, content, content_error, s
 KOMMANDER_FIELDS(actor_section, name, items, next)
 KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension, state_error, history_max,
                  sections)
+KOMMANDER_FIELDS(open_wait, actor, message, peer, time)
 KOMMANDER_OPEN_ENUM(problem_kind)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
 
@@ -72,16 +73,20 @@ struct actor_query {
 KOMMANDER_FIELDS(actor_query, actor)
 
 /// The response is a `count_response`.
-struct count_query {};
-KOMMANDER_FIELDS(count_query)
+struct count_query {
+  bool with_names = false; ///< Asks for the oldest waits. The client port clears it unless the caller may see them.
+};
+KOMMANDER_FIELDS(count_query, with_names)
 
 struct count_response {
   std::uint32_t first_hash = 0; ///< The whole partition's hash range.
   std::uint32_t last_hash = 0;
   row_counts rows = {};
-  std::vector<std::string> types = {}; ///< Types that this leader knows.
+  std::vector<std::string> types = {};               ///< Types that this leader knows.
+  std::map<std::string, open_wait> oldest_asks = {}; ///< By type, like the next.
+  std::map<std::string, open_wait> oldest_promises = {};
 };
-KOMMANDER_FIELDS(count_response, first_hash, last_hash, rows, types)
+KOMMANDER_FIELDS_AND_TAIL(count_response, (oldest_asks, oldest_promises), first_hash, last_hash, rows, types)
 
 /// The response is a `types_response`.
 struct types_query {};

@@ -19,7 +19,7 @@ std::optional<scan_query> count_scan::next() {
     return std::nullopt;
   auto keys = unqueried_ranges_.front();
   unqueried_ranges_.pop_front();
-  return scan_query{keys, count_query{}};
+  return scan_query{keys, count_query{.with_names = true}};
 }
 
 void count_scan::on_response(const scan_query& sent, count_response found) {
@@ -42,9 +42,25 @@ actor_counts count_scan::counts() const {
       sum[group] += number;
   }
   actor_counts all;
-  for (auto& [type, each] : counts_by_type(sum, {types_.begin(), types_.end()}))
+  for (auto& [type, each] : counts_by_type(sum, {types_.begin(), types_.end()})) {
+    // The names are from the last audit, so they may lag behind the counts.
+    if (each.asks > 0)
+      each.oldest_ask = find_oldest(type, &count_response::oldest_asks);
+    if (each.promises > 0)
+      each.oldest_promise = find_oldest(type, &count_response::oldest_promises);
     all.types.push_back(std::move(each));
+  }
   return all;
+}
+
+std::optional<open_wait> count_scan::find_oldest(const std::string& type, wait_map count_response::*waits) const {
+  std::optional<open_wait> oldest;
+  for (const auto& [first, each] : responses_by_hash_) {
+    auto found = (each.*waits).find(type);
+    if (found != (each.*waits).end() && (!oldest || found->second.time < oldest->time))
+      oldest = found->second;
+  }
+  return oldest;
 }
 
 } // namespace kommander::durable

@@ -48,6 +48,10 @@ public:
   [[nodiscard]] actor_counts counts() const;
 
 private:
+  using wait_map = std::map<std::string, open_wait>;
+
+  [[nodiscard]] std::optional<open_wait> find_oldest(const std::string& type, wait_map count_response::*waits) const;
+
   std::deque<hash_range> unqueried_ranges_;
   std::map<std::uint32_t, count_response> responses_by_hash_; ///< The widest response for each first hash.
   std::set<std::string> types_;

@@ -34,12 +34,27 @@ std::size_t wait_core::waiter::size() const {
   return actor.name.size() + content.message.payload.size() + (content.key ? content.key->size() : 0);
 }
 
+failure wait_core::waiter::timeout_error(const std::string& last_error) const {
+  auto text = describe_actor(actor) + " has had no result for " + content.message.type;
+  text += " within " + std::to_string(limit->count()) + " ms";
+  if (!remark.empty())
+    text += "; " + remark;
+  if (!last_error.empty())
+    text += "; the last attempt has failed: " + last_error;
+  return {status::not_yet, std::move(text)};
+}
+
+/// The request of a workflow has been applied, whatever happens to its wait.
 void wait_core::waiter::fail(failure cause) const {
-  auto remedy = ". To attach again, send " + content.message.type + ", or reuse the request's idempotency key";
-  if (incarnation != 0 && cause.code != status::rejected)
-    cause = {status::accepted, "the request was applied, but the wait for its result has ended with "
-                                 + std::string{to_string(cause.code)} + ": " + cause.message
-                                 + (cause.code == status::not_found ? "" : remedy)};
+  auto is_workflow = is_promise || incarnation != 0;
+  if (is_workflow && !is_result(cause.code)) {
+    auto text =
+      "the request was applied, but the wait for its result has ended with " + std::string{to_string(cause.code)};
+    text += ": " + cause.message;
+    if (cause.code != status::not_found)
+      text += ". To wait again, repeat the request with its idempotency key";
+    cause = {status::accepted, std::move(text)};
+  }
   callback(std::move(cause));
 }
 
@@ -61,11 +76,13 @@ std::uint64_t wait_core::add(wait_request request, failure_or<bytes> first, time
       return next.callback(failure{code, "the request was applied, but " + rest.error().message}), 0;
     next.content = {std::move(rest->read)};
     next.incarnation = rest->incarnation;
+    next.is_promise = rest->is_promise;
+    next.remark = std::move(rest->remark);
   }
-  if (next.limit && (next.deadline = started_at + *next.limit) <= now)
-    return next.fail({status::not_yet,
-                      describe_actor(next.actor) + " has no result for " + next.content.message.type + " yet"}),
-           0;
+  if (next.limit && (next.deadline = started_at + *next.limit) <= now) {
+    next.fail(next.timeout_error());
+    return 0;
+  }
   if (auto error = check_capacity(next, now))
     return next.fail(*error), 0;
   auto id = ++last_id_;
@@ -171,9 +188,7 @@ std::vector<batch_attempt> wait_core::take_attempts(time_point now) {
     const auto& late = waiters_.at(id);
     const auto& state = actors_.at(late.actor);
     auto cause = state.last_error.empty() && state.token != 0 ? sessions_.at(state.token).last_error : state.last_error;
-    finish(id, failure{status::not_yet, describe_actor(late.actor) + " has had no result for "
-                                          + late.content.message.type + " within " + std::to_string(late.limit->count())
-                                          + " ms" + (cause.empty() ? "" : "; the last attempt has failed: " + cause)});
+    finish(id, late.timeout_error(cause));
   }
   if (window_end_ <= now)
     window_used_ = 0, window_end_ = now + reread_window_period;
@@ -220,8 +235,9 @@ void wait_core::seal(const durable_id& actor, watched_actor& state) {
                                   .client_id = options_.id,
                                   .number = ++last_id_,
                                   .schema_digest = each.schema ? each.schema->digest : 0,
-                                  .subscription = subscription_request{each.incarnation}};
+                                  .subscription = subscription_request{each.incarnation, {}, each.is_promise}};
     } else if (each.schema != state.schema || each.incarnation != state.batch->subscription->incarnation
+               || each.is_promise != state.batch->subscription->awaits_promises
                || each.content.message.type != state.batch->requests.front().message.type) {
       continue;
     }
@@ -275,6 +291,8 @@ void wait_core::on_handled(actor_map::iterator it, std::vector<actor_response> r
       auto found = waiters_.find(id);
       if (found == waiters_.end())
         continue;
+      if (found->second.is_promise && i < responses.size() && responses[i].code == status::not_yet)
+        found->second.remark = responses[i].payload.view();
       if (i >= responses.size())
         state.due.insert(id);
       else if (auto code = responses[i].code; code != status::success && code != status::not_yet)

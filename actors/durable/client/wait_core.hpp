@@ -48,12 +48,16 @@ public:
 private:
   struct waiter : wait_request {
     time_point deadline = time_point::max();
-    std::uint64_t incarnation = 0;                 ///< Nonzero for a workflow, whose request has been applied.
+    std::uint64_t incarnation = 0; ///< From its `continuation`, like the next two.
+    bool is_promise = false;
+    std::string remark = {};
     std::optional<std::uint64_t> last_result = {}; ///< The hash of what a watch has last delivered.
     bool is_paused = false;
     bool is_behind = false; ///< True if it has missed a round while paused.
 
     [[nodiscard]] std::size_t size() const;
+    /// Returns the error for a wait that has reached its limit.
+    [[nodiscard]] failure timeout_error(const std::string& last_error = {}) const;
     void fail(failure cause) const;
     void emit(const bytes& result, std::uint64_t hash);
   };

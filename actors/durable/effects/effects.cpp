@@ -130,10 +130,6 @@ void handler_invoker::remove_effect(const std::string& row, effect_row effect) {
 
 // -- inputs -----------------------------------------------------------------------------------------------------------
 
-bool actor_batch::has_handler(const packed& message, handler_kind kind) const {
-  return context_.app->find_handler(rows_.actor(), message.type, kind) != nullptr;
-}
-
 void actor_batch::retry_effect(const std::string& name, effect_row effect) {
   if (job_.running_effects.contains(name) || outcome_.post_commit.effects.contains(name)
       || find_suspension(effect.effect.type))
@@ -210,10 +206,9 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
     return handlers_.remove_effect(name, std::move(effect));
   if (find_suspension(effect.effect.type)) // it stays due
     return;
-  auto blocker =
-    effect.is_awaited && !has_handler(effect.effect, handler_kind::completed) && !has_handler(effect.effect, kind)
-      ? "the leader's release has no handler for it; start one that has"
-      : deliver_outcome(std::nullopt, effect.effect, *effect.outcome, effect.incarnation);
+  auto blocker = effect.is_awaited && !has_outcome_handler(effect.effect)
+                   ? "the leader's release has no handler for it; start one that has"
+                   : deliver_outcome(std::nullopt, effect.effect, *effect.outcome, effect.incarnation);
   if (blocker.empty())
     return handlers_.remove_effect(name, std::move(effect));
   effect.last_error =
@@ -234,8 +229,8 @@ void actor_batch::deliver_purged_successors(std::string name) {
 }
 
 call_outcome actor_batch::outcome_of_discard(const effect_row& effect) const {
-  auto is_expected = effect.incarnation == record_.incarnation
-                     && (effect.is_awaited || has_handler(effect.effect, handler_kind::unknown));
+  auto is_expected =
+    effect.incarnation == record_.incarnation && (effect.is_awaited || has_outcome_handler(effect.effect));
   return {.kind = is_expected ? handler_kind::unknown : handler_kind::message,
           .reason = "an operator has deleted the effect",
           .id = effect.external_id(),
@@ -259,10 +254,9 @@ void actor_batch::discard_effect(const std::string& name, effect_row effect) {
     deliver_effect(name, std::move(effect));
 }
 
-/// Only if no handler takes the outcome, and if the next one would not be a dead letter again.
+/// Only if no handler takes the outcome.
 bool actor_batch::try_emit_again(const dead_letter& dead) {
-  if (!dead.is_effect || dead.outcome->kind == handler_kind::completed || has_handler(dead.message, dead.outcome->kind)
-      || (dead.incarnation != record_.incarnation && has_handler(dead.message, handler_kind::completed)))
+  if (!dead.is_effect || dead.outcome->kind == handler_kind::completed || has_outcome_handler(dead.message))
     return false;
   handlers_.add_effect({.effect = dead.message,
                         .id = dead.outcome->id,

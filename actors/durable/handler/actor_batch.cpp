@@ -6,9 +6,13 @@ namespace kommander::durable {
 
 namespace {
 
+/// Upper bound on the size of a record apart from its state and the actor's id, and of each pending promise in it.
+constexpr std::size_t record_overhead_bytes = 176, promise_number_bytes = 10;
+
 /// A batch starts no more handlers at this size. The last one may add its changes, the state, and its response twice.
 constexpr std::size_t run_bytes_target = std::size_t{256} << 10;
 static_assert(run_bytes_target + durable_outcome_bytes_max + durable_state_bytes_max + 2 * durable_message_bytes_max
+                + pending_promises_max * promise_number_bytes
               < (std::size_t{4} << 20) - (std::size_t{128} << 10));
 
 /// A batch starts no more handlers after this time, so that the first results need not wait for the last.
@@ -17,14 +21,11 @@ constexpr millis batch_time_max = std::chrono::seconds{1};
 /// How long after its creation a record is kept, even without a state.
 constexpr millis record_retention = std::chrono::minutes{1};
 
-/// Upper bound on the size of a record apart from its state and the actor's id.
-constexpr std::size_t record_overhead_bytes = 160;
-
 static_assert(handler_source_names.size() == static_cast<std::size_t>(history_source::event));
 
 /// A handler that misuses the API fails with the status of its mistake, such as `payload_too_large`.
 metric_outcome outcome_of_run(const actor_response& result) {
-  if (is_blocked(result) || result.code == status::proposal_queue_full)
+  if (is_blocked(result))
     return metric_outcome::not_applied;
   auto usual = metric_outcome_of(result.code);
   return usual == metric_outcome::not_applied || usual == metric_outcome::unknown ? metric_outcome::failed : usual;
@@ -96,7 +97,9 @@ actor_batch::actor_batch(const host_context& context, actor_rows& rows, const ba
 }
 
 batch_outcome actor_batch::run() {
-  auto stamp = [this] { return record_.state_version + (record_.is_suspended ? 1 : 0); }; // versions are odd
+  auto stamp = [this] { // versions are odd
+    return record_.state_version + 2 * record_.failures + (record_.is_suspended ? 1 : 0);
+  };
   outcome_.stamp_before = stamp();
   auto before = record_;
   for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
@@ -113,6 +116,7 @@ void actor_batch::collect_changes(const actor_record& before) {
   auto id = encode_id(job_.actor);
   outcome_.is_removal |= is_removal(before.state);
   outcome_.size += rows_.size() + id.size() + record_overhead_bytes + (record_.state ? record_.state->size() : 0);
+  outcome_.size += record_.promises.size() * promise_number_bytes;
   outcome_.changes = rows_.take_changes();
   for (const auto& [name, change] : outcome_.changes) {
     require_invariant(std::string_view{name}.substr(1).starts_with(id), "a run changes only the rows of its own actor");

@@ -93,9 +93,6 @@ struct batch_outcome {
 /// Handles inputs from the front until the changes are large. Throws on a disk error.
 batch_outcome run_batch(const host_context& context, const batch_job& job);
 
-/// Returns what the sender of a message learns from its handler.
-call_outcome outcome_of(const actor_response& result);
-
 /// Implements `run_batch`, with one source file per kind of input.
 class actor_batch {
 public:
@@ -126,7 +123,7 @@ private:
   [[nodiscard]] bool is_read(const actor_request& request) const;
   std::vector<actor_response> run_requests(const request_batch& batch);
   [[nodiscard]] std::uint64_t incarnation_id() const;
-  actor_response reread(const actor_request& request, std::uint64_t incarnation);
+  actor_response reread(const actor_request& request, const subscription_request& wait);
   actor_response try_continuation(actor_response response);
   actor_response deduplicate_and_run(const actor_request& request);
   bool is_outbox_full();
@@ -145,12 +142,23 @@ private:
 
   // asks.cpp
   std::string serve_ask(const durable_id& asker, const envelope& next);
-  void recheck_asks(const std::string& first = {});
+  void recheck_asks();
+  void continue_recheck(const std::string& first);
   void recheck_ask(const std::string& name);
+  void remove_waiting_ask(const std::string& name);
+  std::optional<std::string> cancel_asks(const garbage_row& names);
+  void end_purged_ask(const durable_id& receiver, envelope purged);
+  void deliver_purged_ask(const std::string& name, const bytes& value);
+  [[nodiscard]] bool has_outcome_handler(const packed& message) const;
   /// Runs the outcome's handler. Adds a dead letter if that is missing or fails, or if `incarnation`, which made the call, is
   /// destroyed. `callee` is unset for an effect. Returns why the outcome must wait, or an empty string.
   std::string deliver_outcome(const std::optional<durable_id>& callee, const packed& message,
                               const call_outcome& outcome, std::optional<std::uint64_t> incarnation);
+
+  // promises.cpp
+  actor_response poll_promise(const packed& request);
+  /// Returns `not_yet`, or `handler_failed` to end the wait. Either names any failure that may block a promise.
+  [[nodiscard]] actor_response find_blocker(millis since) const;
 
   // timers.cpp
   input_result handle(const due_row& input);
@@ -161,7 +169,6 @@ private:
   void retry_effect(const std::string& name, effect_row effect);
   actor_response renew_lease(const effect_result& heartbeat);
   input_result handle(const effect_result& input);
-  [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
   void deliver_effect(const std::string& name, effect_row effect);
   void deliver_purged_successors(std::string name);
   [[nodiscard]] call_outcome outcome_of_discard(const effect_row& effect) const;

@@ -6,59 +6,64 @@ namespace kommander::durable {
 
 namespace {
 
-constexpr millis failed_read_backoff = std::chrono::seconds{10};
+constexpr millis blocked_ask_backoff = std::chrono::seconds{10};
+
+/// How many waiting asks one input rechecks or cancels.
+constexpr std::size_t asks_per_step = 512;
 
 } // namespace
 
-call_outcome outcome_of(const actor_response& result) {
-  if (result.code == status::success)
-    return {.kind = handler_kind::completed, .value = result.payload};
-  return {handler_kind::rejected, std::string{result.payload.view()}, result.code != status::rejected};
-}
+// -- at the receiver --------------------------------------------------------------------------------------------------
 
 /// Returns why the message must wait in its channel, or an empty string.
 std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next) {
-  const auto* handler = context_.app->find_handler(rows_.actor(), next.message.type);
-  auto is_at_limit = record_.waiting_asks >= waiting_asks_max;
+  auto name = rows_.name(row_kind::waiting_ask, encode_id(asker) + encode_number(next.ask));
+  if (next.is_cancellation) {
+    if (rows_.get(name))
+      remove_waiting_ask(name);
+    return {};
+  }
   is_serving_ask_ = true;
-  auto result = is_at_limit && handler != nullptr && handler->continuation != nullptr
-                  ? actor_response{status::not_yet}
-                  : run_handler(history_source::actor, next.message, asker);
+  auto result = run_handler(history_source::actor, next.message, asker);
   is_serving_ask_ = false;
   if (is_blocked(result))
     return std::string{result.payload.view()};
-  if (is_at_limit && result.code == status::not_yet)
-    result = {status::rejected, bytes{describe_actor(rows_.actor()) + " has " + std::to_string(waiting_asks_max)
-                                      + " waiting asks, which is the limit; ask again later"}};
-  if (result.code != status::not_yet && result.code != status::accepted) {
-    post(asker, {.message = next.message, .ask = next.ask, .outcome = outcome_of(result)});
-    return {};
+  if (result.code == status::accepted) {
+    handlers_.return_result(decode<promise_ticket>(result.payload).value(), asker, next);
+  } else if (result.code == status::not_yet) {
+    rows_.change({name, encode(waiting_ask{next.message, {}, next.ask, record_.incarnation, handlers_.trace()})});
+    ++record_.waiting_asks;
+  } else {
+    post(asker, {.message = next.message, .ask = next.ask, .outcome = to_outcome(result)});
   }
-  waiting_ask waiting{next.message, {}, next.ask, record_.incarnation, handlers_.trace()};
-  if (result.code == status::accepted)
-    waiting.continuation = decode<packed>(result.payload).value();
-  auto name = rows_.name(row_kind::waiting_ask, encode_id(asker) + encode_number(next.ask));
-  rows_.change({name, encode(waiting)});
-  ++record_.waiting_asks;
-  if (waiting.continuation)
-    is_full() ? recheck_asks() : recheck_ask(name);
   return {};
 }
 
+/// Follows each change of the state. A pass that takes several runs is not restarted, or a busy actor would never get to
+/// its last asks.
+void actor_batch::recheck_asks() {
+  if (record_.waiting_asks > asks_per_step && rows_.get(rows_.name(row_kind::recheck)))
+    record_.needs_recheck = true;
+  else if (record_.waiting_asks > 0)
+    continue_recheck({});
+}
+
 /// Leaves to a later batch what does not fit into this one. A repair leaves everything, because it must not hang.
-void actor_batch::recheck_asks(const std::string& first) {
-  if (record_.waiting_asks == 0)
-    return;
+void actor_batch::continue_recheck(const std::string& first) {
   auto begin = rows_.name(row_kind::waiting_ask), end = begin;
   end.back() = '\1';
   std::vector<std::string> names;
-  rows_.scan(std::max(begin, first), end,
-             [&](const std::string& name, const bytes&) { return names.push_back(name), true; });
-  for (const auto& name : names) {
-    if (is_full() || repair_ != nullptr)
-      return rows_.put(rows_.name(row_kind::recheck), encode(name), now());
-    recheck_ask(name);
+  rows_.scan(std::max(begin, first), end, [&](const std::string& name, const bytes&) {
+    names.push_back(name);
+    return names.size() <= asks_per_step;
+  });
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (i == asks_per_step || is_full() || repair_ != nullptr)
+      return rows_.put(rows_.name(row_kind::recheck), encode(names[i]), now());
+    recheck_ask(names[i]);
   }
+  if (std::exchange(record_.needs_recheck, false))
+    rows_.put(rows_.name(row_kind::recheck), encode(begin), now());
 }
 
 void actor_batch::recheck_ask(const std::string& name) {
@@ -78,16 +83,68 @@ void actor_batch::recheck_ask(const std::string& name) {
       context_.counters->record_unknown_request(
         context_.partition, describe_actor(asker) + " waits for the read " + read.type + " at "
                               + describe_actor(rows_.actor()) + ", which the leader's release cannot run");
-    outcome = outcome_of(result);
+    outcome = to_outcome(result);
     // Once the message is applied, a bug must not look like a rejection, or the asker would compensate for it.
     if (is_blocked(result) || (outcome.is_bug && waiting.continuation))
-      return stored.deadline > now() ? void() : rows_.put(name, *stored.value, now() + failed_read_backoff);
+      return stored.deadline > now() ? void() : rows_.put(name, *stored.value, now() + blocked_ask_backoff);
   }
+  remove_waiting_ask(name);
+  outcome.is_applied = waiting.continuation && outcome.kind != handler_kind::completed;
+  trace_scope traced{handlers_.trace(), waiting.trace};
+  post(asker, {.message = std::move(waiting.message), .ask = waiting.ask, .outcome = std::move(outcome)});
+}
+
+void actor_batch::remove_waiting_ask(const std::string& name) {
   rows_.erase(name);
   require_invariant(record_.waiting_asks > 0, "an actor's record counts each of its waiting asks");
   --record_.waiting_asks;
-  trace_scope traced{handlers_.trace(), waiting.trace};
-  post(asker, {.message = std::move(waiting.message), .ask = waiting.ask, .outcome = std::move(outcome)});
+}
+
+// -- at the asker -----------------------------------------------------------------------------------------------------
+
+/// Removes some ask rows of a destroyed actor, and returns the first remaining name. Only a read is cancelled: the result
+/// of any other message must become a dead letter.
+std::optional<std::string> actor_batch::cancel_asks(const garbage_row& names) {
+  std::vector<row_change> found;
+  rows_.scan(names.first, names.end, [&](const std::string& name, const bytes& value) {
+    found.push_back({name, value});
+    return found.size() <= asks_per_step;
+  });
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const auto& name = found[i].name;
+    if (i == asks_per_step || is_full())
+      return name;
+    auto ask = decode_row<ask_row>(name, *found[i].value);
+    if (const auto* handler = context_.app->find_handler(ask.receiver, ask.message); handler && handler->is_read)
+      post(ask.receiver, {.message = {ask.message, {}}, .ask = message_number(name), .is_cancellation = true});
+    rows_.erase(name);
+  }
+  return std::nullopt;
+}
+
+/// Only stores the outcome, because a repair must not depend on its handler.
+void actor_batch::end_purged_ask(const durable_id& receiver, envelope purged) {
+  auto name = rows_.ask_row_name(record_.incarnation, purged.ask);
+  if (purged.ask == 0 || purged.outcome || purged.is_cancellation || !rows_.get(name))
+    return;
+  rows_.erase(name);
+  rows_.put(rows_.name(row_kind::purged_ask, encode_number(purged.ask)),
+            encode(purged_ask{receiver, std::move(purged.message), record_.incarnation, purged.trace}), now());
+}
+
+void actor_batch::deliver_purged_ask(const std::string& name, const bytes& value) {
+  auto ask = decode_row<purged_ask>(name, value);
+  trace_scope traced{handlers_.trace(), ask.trace};
+  call_outcome outcome{handler_kind::unknown, "an operator has discarded the message"};
+  if (deliver_outcome(ask.receiver, ask.message, outcome, ask.incarnation).empty())
+    rows_.erase(name);
+  else
+    rows_.put(name, value, now() + blocked_ask_backoff);
+}
+
+bool actor_batch::has_outcome_handler(const packed& message) const {
+  const auto* type = context_.app->find(rows_.actor().type);
+  return type != nullptr && type->find_outcome(message.type) != nullptr;
 }
 
 std::string actor_batch::deliver_outcome(const std::optional<durable_id>& callee, const packed& message,
@@ -95,9 +152,10 @@ std::string actor_batch::deliver_outcome(const std::optional<durable_id>& callee
   const auto* type = context_.app->find(rows_.actor().type);
   std::string error;
   if (incarnation != record_.incarnation) {
-    error = "the actor was destroyed before this outcome arrived";
-  } else if (type != nullptr && type->find(message.type, outcome.kind) == nullptr) {
-    error = "the actor has no handler for " + describe_input(message.type, outcome.kind);
+    error = incarnation ? "the actor was destroyed before this outcome arrived"
+                        : "the actor was destroyed, or its ask was purged, before this outcome arrived";
+  } else if (type != nullptr && type->find_outcome(message.type) == nullptr) {
+    error = "the actor has no handler for outcome_of<" + message.type + ">";
   } else if (auto result =
                run_handler(callee ? history_source::actor : history_source::effect, message, callee, outcome);
              is_applied(result)) {

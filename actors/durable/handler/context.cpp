@@ -10,9 +10,12 @@ namespace {
 /// that reuses it.
 constexpr std::size_t context_pool_size = 65'536;
 
+/// The invocation of the handler that runs on this thread, if any.
+thread_local detail::invocation* running_handler = nullptr;
+
 } // namespace
 
-detail::context_lease::context_lease(invocation& in) noexcept {
+detail::context_lease::context_lease(invocation& in) noexcept : outer_{std::exchange(running_handler, &in)} {
   static constinit context pool[context_pool_size];
   static constinit std::atomic<std::size_t> next = 0;
   while (context_ == nullptr) {
@@ -25,6 +28,28 @@ detail::context_lease::context_lease(invocation& in) noexcept {
 
 detail::context_lease::~context_lease() {
   context_->invocation_.store(nullptr, std::memory_order_release);
+  running_handler = outer_;
+}
+
+/// The number alone would miss that a copy has been settled.
+bool detail::promise_base::pending() const {
+  return number_ != 0 && (running_handler == nullptr || running_handler->is_pending(number_));
+}
+
+void detail::promise_base::reject(std::string_view reason) {
+  settle(status::workflow_failed, bytes::copy(reason));
+}
+
+void detail::promise_base::abandon(std::string_view reason) {
+  settle(status::broken_promise, bytes::copy(reason));
+}
+
+void detail::promise_base::settle(status code, bytes result) {
+  if (running_handler == nullptr)
+    throw std::logic_error{"a kommander::promise is settled outside a handler; do not pass it to a callback or a "
+                           "thread, but continue with a message, a timer or an effect"};
+  running_handler->settle_promise(number_, code, std::move(result));
+  number_ = 0;
 }
 
 detail::invocation& context::current() const {

@@ -29,6 +29,7 @@ void actor_batch::add_dead_letter(dead_letter content) {
   content.trace = handlers_.trace();
   auto rest = encode_number(static_cast<std::uint64_t>(content.time.count())) + encode_number(++record_.last_number);
   rows_.change({rows_.name(row_kind::dead_letter, rest), encode(content), true});
+  ++record_.failures;
   last_dead_letter_reason_ = std::move(content.reason);
 }
 
@@ -46,9 +47,10 @@ actor_response actor_batch::retry_dead_letter(const std::string& name, dead_lett
     post(dead.receiver,
          {.message = std::move(dead.message), .first_number = std::max(dead.first_number, oldest_message_number)});
   } else if (dead.incarnation != record_.incarnation) {
-    return {status::invalid_argument, bytes{describe_actor(rows_.actor())
-                                            + " was destroyed after it made this call, so nobody awaits the outcome; "
-                                              "reconcile it, and delete the dead letter"}};
+    return {status::invalid_argument,
+            bytes{describe_actor(rows_.actor())
+                  + " was destroyed after it made this call, or the call was purged, so nobody "
+                    "awaits the outcome; reconcile it, and delete the dead letter"}};
   } else if (auto blocker = deliver_outcome(dead.is_effect ? std::nullopt : std::optional{dead.receiver}, dead.message,
                                             *dead.outcome, dead.incarnation);
              !blocker.empty()) {
@@ -86,6 +88,8 @@ input_result actor_batch::handle(const resolve_request& input) {
     resume();
   } else if (parts.kind == row_kind::channel && discard) {
     rows_.erase(subject->name);
+    if (auto purged = decode<envelope>(*subject->value); purged && kind_of(subject->name) == row_kind::outbox)
+      end_purged_ask(parts.peer(), *std::move(purged));
     record_.has_purged = true;
     rows_.put(name, encode(channel_row{}), now());
   } else if (parts.kind == row_kind::effect && discard) {

@@ -10,22 +10,7 @@ namespace kommander::durable {
 
 namespace {
 
-/// Maximum number of rows that `destroy` or `clear` removes in the handler's own run.
-constexpr std::size_t inline_erase_rows_max = 16;
-
 constexpr millis timer_period_min{10};
-
-/// A handler has misused the API or exceeded a limit.
-struct usage_error : std::runtime_error {
-  explicit usage_error(const failure& error) : std::runtime_error{error.message}, code{error.code} {}
-
-  status code;
-};
-
-void throw_if_error(const std::optional<failure>& error) {
-  if (error)
-    throw usage_error{*error};
-}
 
 void require_message_size(const char* what, const packed& x) {
   if (x.payload.size() > durable_message_bytes_max)
@@ -72,6 +57,20 @@ std::string effect_id(const std::function<std::uint64_t()>& random) {
 
 } // namespace
 
+void throw_if_error(const std::optional<failure>& error) {
+  if (error)
+    throw usage_error{*error};
+}
+
+call_outcome to_outcome(const actor_response& result) {
+  if (result.code == status::success)
+    return {.kind = handler_kind::completed, .value = result.payload};
+  return {.kind = result.code == status::broken_promise ? handler_kind::unknown : handler_kind::rejected,
+          .reason = std::string{result.payload.view()},
+          .is_bug = result.code != status::rejected && !is_applied(result),
+          .is_applied = is_applied(result)};
+}
+
 std::string truncate_reason(std::string reason) {
   reason.resize(std::min<std::size_t>(reason.size(), 1024));
   return reason;
@@ -102,6 +101,9 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   congestion_.reset();
   outputs_ = {};
   traced_outputs_ = 0;
+  new_promise_ = 0;
+  early_response_.reset();
+  is_read_ = handler->is_read;
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
   rows_.set_savepoint();
@@ -114,7 +116,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
     scope.violation =
       "another thread has used its context or a table, which are not thread-safe; pass copies to threads";
   if (!scope.violation.empty())
-    result = handler_failure(*handler, status::handler_failed, scope.violation);
+    result = handler_failure(outcome.kind, status::handler_failed, scope.violation);
   if (has_thrown_ && !decode_error_)
     context_.counters->record_handler_failure(self(), message.type, result.payload.view());
   if (decode_error_ && decode_error_->code != status::unknown_fields
@@ -140,10 +142,9 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   return result;
 }
 
-actor_response handler_invoker::handler_failure(const detail::durable_handler& handler, status code,
-                                                const std::string& text) {
+actor_response handler_invoker::handler_failure(handler_kind kind, status code, const std::string& text) {
   has_thrown_ = true;
-  return failure_response(code, "the handler of " + describe_input(handler.message, handler.kind) + " at "
+  return failure_response(code, "the handler of " + describe_input(message_type_, kind) + " at "
                                   + describe_actor(self()) + " has failed: " + text);
 }
 
@@ -156,27 +157,27 @@ actor_response handler_invoker::invoke_handler(const detail::durable_type& type,
       object_ = load(type);
     auto result = handler.run(*object_, payload, outcome, *this);
     throw_if_error(check_size("the response", result.size(), durable_message_bytes_max));
-    if (handler.continuation != nullptr)
-      require_alive("wait_for");
     if (!handler.is_read)
       set_state(is_destroyed_ ? std::nullopt : std::optional{object_->save()});
-    return {handler.continuation != nullptr ? status::accepted : status::success, std::move(result)};
+    if (handler.returns_promise || new_promise_ != 0)
+      return respond_with_promise(handler, result);
+    return {status::success, std::move(result)};
   } catch (const not_yet&) {
-    if (handler.is_read && handler.kind == handler_kind::message)
+    if (handler.is_read && !handler.is_outcome)
       return failure_response(status::not_yet,
                               describe_actor(self()) + " has no result for " + handler.message + " yet");
-    return handler_failure(handler, status::handler_failed,
-                           "only a read may throw not_yet; make the handler const, or return context::wait_for");
+    return handler_failure(outcome.kind, status::handler_failed,
+                           "only a read may throw not_yet; make the handler const, or return a promise");
   } catch (const rejection& error) {
     return failure_response(status::rejected, error.what());
   } catch (const run_aborted&) {
     throw;
   } catch (const usage_error& error) {
-    return handler_failure(handler, error.code, error.what());
+    return handler_failure(outcome.kind, error.code, error.what());
   } catch (const std::exception& error) {
-    return handler_failure(handler, status::handler_failed, error.what());
+    return handler_failure(outcome.kind, status::handler_failed, error.what());
   } catch (...) {
-    return handler_failure(handler, status::handler_failed, "an exception of an unknown type");
+    return handler_failure(outcome.kind, status::handler_failed, "an exception of an unknown type");
   }
 }
 
@@ -193,9 +194,12 @@ void handler_invoker::set_state(std::optional<bytes> state) {
     throw_if_error(check_size("the state", state->size(), durable_state_bytes_max));
   } else {
     erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
-    for (auto kind : {row_kind::timer, row_kind::ask})
+    auto erase_own = [this](row_kind kind, std::size_t inline_rows) {
       erase_lazily(rows_.name(kind, encode_number(record_.incarnation)),
-                   rows_.name(kind, encode_number(record_.incarnation + 1)));
+                   rows_.name(kind, encode_number(record_.incarnation + 1)), inline_rows);
+    };
+    erase_own(row_kind::timer, inline_erase_rows_max);
+    erase_own(row_kind::ask, 0); // the later run also cancels them
     trim_history(0);
     ++record_.incarnation;
     record_.destroyed_at = context_.now().time;
@@ -204,11 +208,12 @@ void handler_invoker::set_state(std::optional<bytes> state) {
   record_.state = std::move(state);
   record_.layout.clear();
   record_.state_version = context_.new_version();
+  find_broken_promises();
 }
 
 /// A run is limited in size, so this leaves a garbage row for later runs to remove the rest.
-void handler_invoker::erase_lazily(const std::string& first, const std::string& end) {
-  if (auto rest = rows_.erase_range_limited(first, end, inline_erase_rows_max))
+void handler_invoker::erase_lazily(const std::string& first, const std::string& end, std::size_t inline_rows) {
+  if (auto rest = rows_.erase_range_limited(first, end, inline_rows))
     rows_.put(rows_.name(row_kind::garbage, encode_number(++record_.last_number)), encode(garbage_row{*rest, end}),
               now());
 }
@@ -281,14 +286,15 @@ void handler_invoker::send(durable_id to, packed message) {
 void handler_invoker::ask(durable_id to, packed message) {
   require_alive("ask");
   const auto* asked = context_.app->find_handler(to, message.type);
-  const auto* handler = context_.app->find(self().type)->find(message.type, handler_kind::completed);
+  const auto* handler = context_.app->find(self().type)->find_outcome(message.type);
   if (asked != nullptr ? !takes_outcome(handler, asked->message_shape, *asked->response_type) : handler == nullptr)
-    throw std::logic_error{"ask needs on(const kommander::completed<" + message.type + ", Value>&) in " + self().type
+    throw std::logic_error{"ask needs on(const kommander::outcome_of<" + message.type + ", Value>&) in " + self().type
                            + ", where Value is the return type of the handler in " + to.type + "; or use send"};
   auto number = context_.now().time;
   auto value = encode(ask_row{to, message.type});
   validate_and_post(std::move(to), std::move(message), number);
-  rows_.change({rows_.ask_row_name(record_.incarnation, number), std::move(value)});
+  rows_.put(rows_.ask_row_name(record_.incarnation, number), std::move(value),
+            wait_index_key(row_kind::ask, self().type, time_of(hlc_timestamp{number})), true);
 }
 
 void handler_invoker::validate_and_post(durable_id to, packed message, std::uint64_t ask) {
@@ -385,14 +391,13 @@ void handler_invoker::emit(std::optional<std::string_view> name, std::optional<s
   else if (!context_.is_standalone)
     throw_if_error(
       invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
-  for (auto kind : {handler_kind::completed, handler_kind::rejected, handler_kind::unknown})
-    if (const auto* taker = type->find(effect.type, kind))
-      require_identity(taker->message_shape, identity);
-  if (type->find(effect.type, handler_kind::completed) != nullptr)
+  if (const auto* taker = type->find_outcome(effect.type)) {
+    require_identity(taker->message_shape, identity);
     require_alive("an effect with an outcome handler");
-  else if (handler != nullptr && handler->result_shape != nullptr)
+  } else if (handler != nullptr && handler->result_shape != nullptr) {
     throw std::logic_error{"the effect " + effect.type + " has a result, so " + self().type
-                           + " needs on(const kommander::completed<" + effect.type + ", Value>&)"};
+                           + " needs on(const kommander::outcome_of<" + effect.type + ", Value>&)"};
+  }
   if (name) {
     throw_if_error(check_name("the name of the effect", *name));
     if (handler != nullptr && handler->policy.ordered)

@@ -19,10 +19,23 @@ struct post_commit_actions {
 /// Truncates to 1,024 bytes.
 std::string truncate_reason(std::string reason);
 
-/// True if the input must wait for another release or a resumption.
+/// True if the input must wait for another release, a resumption, or a limit to be lifted.
 inline bool is_blocked(const actor_response& x) noexcept {
-  return x.code == status::unknown_fields || x.code == status::suspended;
+  return x.code == status::unknown_fields || x.code == status::suspended || x.code == status::proposal_queue_full;
 }
+
+/// Returns what the sender of a message learns from its response.
+call_outcome to_outcome(const actor_response& result);
+
+/// A handler has misused the API or exceeded a limit.
+struct usage_error : std::runtime_error {
+  explicit usage_error(const failure& error) : std::runtime_error{error.message}, code{error.code} {}
+
+  status code;
+};
+
+/// Throws a `usage_error`.
+void throw_if_error(const std::optional<failure>& error);
 
 /// True if the outcome handler takes this very struct, rather than another with its name, and this result or none.
 bool takes_outcome(const detail::durable_handler* handler, detail::shape_source message, const std::type_info& result);
@@ -35,7 +48,7 @@ public:
       record_{record},
       post_commit_{post_commit} {}
 
-  /// Runs the handler for `message` or its `outcome`. A handler that waits returns `not_yet` or `accepted`. Returns
+  /// Runs the handler for `message` or its `outcome`. A read may return `not_yet`, and a promise `accepted`. Returns
   /// `unknown_fields` if this release does not know the type, the message or part of the data. Throws on a disk error.
   /// A handler that adds to a congested part of `admission` is rolled back, with `proposal_queue_full`.
   actor_response run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
@@ -79,6 +92,15 @@ public:
   /// Removes all but the newest `kept` entries.
   void trim_history(std::uint64_t kept);
 
+  // promises.cpp
+  [[nodiscard]] bool is_pending(std::uint64_t promise) const override;
+  /// These two say who gets the result of the promise that the last run has returned.
+  void keep_result(const promise_ticket& ticket, millis retention);
+  void return_result(const promise_ticket& ticket, const durable_id& asker, const envelope& ask);
+  [[nodiscard]] actor_response broken_response(const promise_row& content) const;
+  /// Gives results to some of the promises that are no longer pending, and removes the row that calls for this after the last.
+  void complete_broken_promises();
+
   // effects.cpp
   /// Stores a new effect, and dispatches it unless it must wait for its predecessor.
   void add_effect(effect_row effect, post_commit_actions& actions);
@@ -90,6 +112,9 @@ public:
   void remove_effect(const std::string& row, effect_row effect);
 
 private:
+  /// Maximum number of rows that `destroy` or `clear` removes in the handler's own run.
+  static constexpr std::size_t inline_erase_rows_max = 16;
+
   [[nodiscard]] const durable_id& self() const noexcept override {
     return rows_.actor();
   }
@@ -108,6 +133,8 @@ private:
   void emit(std::optional<std::string_view> name, std::optional<std::string_view> key, packed effect,
             const std::type_info& identity) override;
   void destroy() override;
+  std::uint64_t make_promise() override;
+  void settle_promise(std::uint64_t promise, status code, bytes result) override;
   std::uint64_t new_table() override;
   void drop_table(std::uint64_t table) override;
   std::optional<bytes> get_row(std::uint64_t table, std::string_view key) override;
@@ -117,10 +144,10 @@ private:
 
   actor_response invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
                                 const bytes& payload, const call_outcome& outcome);
-  actor_response handler_failure(const detail::durable_handler& handler, status code, const std::string& text);
+  actor_response handler_failure(handler_kind kind, status code, const std::string& text);
   void validate_and_post(durable_id to, packed message, std::uint64_t ask);
   void check_backlog(due_queue queue, const durable_id& target);
-  void erase_lazily(const std::string& first, const std::string& end);
+  void erase_lazily(const std::string& first, const std::string& end, std::size_t inline_rows = inline_erase_rows_max);
   void require_capacity(std::size_t extra_bytes);
   void require_alive(const char* function) const;
   trace_context pass_trace();
@@ -131,6 +158,13 @@ private:
   [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
   void record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions);
   void release_name(effect_row& effect);
+  void require_write(const char* action) const;
+  void find_broken_promises();
+  actor_response respond_with_promise(const detail::durable_handler& handler, const bytes& returned);
+  [[nodiscard]] promise_row load_promise(std::uint64_t promise) const;
+  void put_promise(std::uint64_t promise, const promise_row& content);
+  void complete_promise(std::uint64_t promise, promise_row content, actor_response result,
+                        post_commit_actions& actions);
 
   const host_context& context_;
   actor_rows& rows_;
@@ -150,6 +184,9 @@ private:
   const backlog* admission_ = nullptr;
   std::optional<std::string> congestion_;
   post_commit_actions staged_post_commit_;
+  std::uint64_t new_promise_ = 0;
+  std::optional<actor_response> early_response_; ///< Set if the handler has settled its own promise.
+  bool is_read_ = false;
   bool is_destroyed_ = false;
   bool has_thrown_ = false;
 };

@@ -8,11 +8,11 @@ void actor_batch::record_input(history_source source, const packed& message, con
                                const call_outcome& outcome, const actor_response& result) {
   if (handlers_.history_size() == 0 && record_.history_first == record_.history_end)
     return;
-  if (is_blocked(result) || result.code == status::proposal_queue_full
-      || (outcome.kind == handler_kind::message && is_read({message})))
+  if (is_blocked(result) || (outcome.kind == handler_kind::message && is_read({message})))
     return;
   if (is_serving_ask_ && result.code == status::success) // or it would look like a forgotten reply
     handlers_.record_output(output_kind::send, describe_input(message.type, handler_kind::completed), &*sender);
+  auto has_failed = result.code != status::success && result.code != status::accepted;
   append_history(
     {.source = source,
      .sender = sender,
@@ -20,7 +20,7 @@ void actor_batch::record_input(history_source source, const packed& message, con
      .kind = outcome.kind,
      .content = message.payload.size() <= history_content_bytes_max ? std::optional{message.payload} : std::nullopt,
      .code = result.code,
-     .reason = is_applied(result) ? outcome.reason : std::string{result.payload.view()},
+     .reason = has_failed ? std::string{result.payload.view()} : outcome.reason,
      .outputs = is_applied(result) ? handlers_.outputs() : history_outputs{},
      .trace_id = handlers_.trace().trace_id()});
 }

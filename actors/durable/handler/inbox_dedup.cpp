@@ -99,7 +99,7 @@ std::string actor_batch::deliver(const durable_id& sender, const envelope& next)
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (!is_applied(result))
-    post(sender, {.message = next.message, .outcome = outcome_of(result), .first_number = first_number_of(next)});
+    post(sender, {.message = next.message, .outcome = to_outcome(result), .first_number = first_number_of(next)});
   return {};
 }
 
@@ -107,24 +107,26 @@ std::string actor_batch::deliver(const durable_id& sender, const envelope& next)
 std::string actor_batch::deliver_returned(const durable_id& callee, const envelope& next) {
   auto outcome = next.effective_outcome();
   auto ask = rows_.ask_row_name(record_.incarnation, next.ask);
-  if (next.ask != 0 && !rows_.get(ask))
+  const auto* original = context_.app->find_handler(callee, next.message.type);
+  if (next.ask != 0 && !rows_.get(ask)) {
+    if (original != nullptr && original->is_read) // it has crossed its cancellation
+      return {};
     return deliver_outcome(callee, next.message, outcome, std::nullopt);
+  }
   if (next.first_number != 0 && !is_from_this_incarnation(next.first_number)) {
     add_bounced_message(callee, next, "; its sender may have been destroyed since");
     return {};
   }
   const auto* type = context_.app->find(rows_.actor().type);
-  const auto* original = context_.app->find_handler(callee, next.message.type);
   if (record_.state && (type == nullptr || original == nullptr))
     return "the leader's release lacks the type " + rows_.actor().type + " or the returned message " + callee.type + "."
            + next.message.type + "; upgrade the nodes to a release that has both";
-  const auto* handler = record_.state ? type->find(next.message.type, outcome.kind) : nullptr;
+  const auto* handler = record_.state ? type->find_outcome(next.message.type) : nullptr;
   auto is_handled = handler != nullptr && takes_outcome(handler, original->message_shape, *original->response_type);
   if (next.ask != 0) {
-    // The release that asked had these handlers, so this one is probably older.
-    if (!is_handled && (handler != nullptr || outcome.kind != handler_kind::unknown))
-      return "the leader's release has no handler for " + describe_input(next.message.type, outcome.kind) + " in "
-             + rows_.actor().type + "; upgrade the nodes to a release that has one";
+    if (!is_handled) // the release that asked had a handler, so this one is probably older
+      return "the leader's release has no handler for outcome_of<" + next.message.type + "> in " + rows_.actor().type
+             + "; upgrade the nodes to a release that has one";
     auto blocker = deliver_outcome(callee, next.message, outcome, record_.incarnation);
     if (blocker.empty())
       rows_.erase(std::move(ask));

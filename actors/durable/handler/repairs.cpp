@@ -133,14 +133,10 @@ failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_ty
     encode_from_json(handler->message_shape, input.content.empty() ? "{}" : input.content, durable_message_bytes_max);
   if (!payload)
     return payload.error();
-  auto first = deduplicate_and_run({{handler->message, *payload}, input.key});
-  auto response = try_continuation(first);
-  if (first.code == status::accepted && response.code == status::rejected) // the operator must not send it again
-    return failure{status::accepted,
-                   "the message is applied, but its workflow has failed: " + std::string{response.payload.view()}};
+  auto response = try_continuation(deduplicate_and_run({{handler->message, *payload}, input.key}));
   if (response.code == status::accepted)
-    return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send the "
-                                     "workflow's read to get the result"};
+    return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send it "
+                                     "again with the same idempotency key to get the result"};
   if (response.code == status::not_yet)
     return failure{status::not_yet, "the read has no result yet, and a repair does not wait; send it again later"};
   if (response.code != status::success)
@@ -161,11 +157,12 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
     return *error;
   repair_result result;
   std::vector<std::string> names;
+  std::vector<envelope> envelopes;
   std::size_t size = 0;
   auto collect = [&](const std::string& name, const bytes& value) {
     if (result.has_more = names.size() == input.limit || size >= inspection_page_bytes; result.has_more)
       return false;
-    auto sent = decode_row<envelope>(name, value);
+    const auto& sent = envelopes.emplace_back(decode_row<envelope>(name, value));
     const auto& message = sent.message;
     auto kind = sent.effective_outcome().kind;
     auto receiver = parse_name(names.emplace_back(name))->peer();
@@ -179,6 +176,7 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
   input.receiver ? rows_.scan_outbox(*input.receiver, 0, collect) : rows_.scan(row_kind::outbox, collect);
   for (std::size_t i = 0; i < names.size(); ++i) {
     rows_.erase(names[i]);
+    end_purged_ask(result.purged[i].receiver, std::move(envelopes[i]));
     record_.has_purged = true;
     if (auto channel = rows_.channel_row_name(result.purged[i].receiver); rows_.get(channel))
       rows_.put(channel, encode(channel_row{}), now());

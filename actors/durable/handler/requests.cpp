@@ -6,6 +6,13 @@
 
 namespace kommander::durable {
 
+namespace {
+
+/// Without an idempotency key, only a caller that is still waiting can get the result of a promise.
+constexpr millis unkeyed_result_retention = std::chrono::hours{1};
+
+} // namespace
+
 input_result actor_batch::handle(const request_batch& batch) {
   if (batch.subscription) { // a receipt would replay responses that are older than the subscription
     outcome_.needs_read_barrier = true;
@@ -93,7 +100,7 @@ std::vector<actor_response> actor_batch::run_requests(const request_batch& batch
   std::vector<actor_response> responses;
   for (std::size_t size = 0; responses.size() < batch.requests.size() && !is_full(size);) {
     const auto& next = batch.requests[responses.size()];
-    responses.push_back(batch.subscription ? reread(next, batch.subscription->incarnation)
+    responses.push_back(batch.subscription ? reread(next, *batch.subscription)
                                            : try_continuation(deduplicate_and_run(next)));
     if (responses.back().code == status::unknown_fields)
       context_.counters->record_unknown_request(context_.partition, std::string{responses.back().payload.view()});
@@ -107,14 +114,19 @@ std::uint64_t actor_batch::incarnation_id() const {
   return hash64(encode(std::pair{record_.keep_until, record_.incarnation}).view()) | 1;
 }
 
-actor_response actor_batch::reread(const actor_request& request, std::uint64_t incarnation) {
-  if (incarnation != 0 && incarnation != incarnation_id())
+actor_response actor_batch::reread(const actor_request& request, const subscription_request& wait) {
+  if (wait.awaits_promises)
+    return poll_promise(request.message);
+  if (wait.incarnation != 0 && wait.incarnation != incarnation_id())
     return {status::not_found, bytes{describe_actor(rows_.actor()) + " has been destroyed"}};
   if (!is_read({request.message}))
     return {status::unknown_fields,
             bytes{truncate_reason(request.message.type) + " is not a read of " + rows_.actor().type
                   + " on the leader; start a release with a const handler for it"}};
-  return deduplicate_and_run(request);
+  auto response = deduplicate_and_run(request);
+  if (wait.incarnation != 0 && response.code == status::rejected) // a workflow of Kommander 0.10
+    response.code = status::workflow_failed;
+  return response;
 }
 
 /// A workflow that has already ended yields its result even to a caller that does not wait.
@@ -122,15 +134,24 @@ actor_response actor_batch::try_continuation(actor_response response) {
   if (response.code != status::accepted)
     return response;
   auto rest = decode<continuation>(response.payload);
-  auto result = rest ? reread({rest->read}, rest->incarnation) : response;
-  return result.code == status::success || result.code == status::rejected ? result : response;
+  if (!rest)
+    return response;
+  auto result = reread({rest->read}, {.incarnation = rest->incarnation, .awaits_promises = rest->is_promise});
+  if (is_result(result.code))
+    return result;
+  if (rest->is_promise)
+    rest->remark = result.payload.view();
+  return {status::accepted, encode(*rest)};
 }
 
 actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   auto run_once = [&] {
     auto response = admit(request);
-    if (response.code == status::accepted)
-      response.payload = encode(continuation{decode<packed>(response.payload).value(), incarnation_id()});
+    if (response.code != status::accepted)
+      return response;
+    handlers_.keep_result(decode<promise_ticket>(response.payload).value(),
+                          request.key ? context_.app->key_retention : unkeyed_result_retention);
+    response.payload = encode(continuation{.read = {request.message.type, response.payload}, .is_promise = true});
     return response;
   };
   if (!request.key)
@@ -147,7 +168,8 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   }
   auto result = run_once();
   if (is_applied(result) || result.code == status::rejected || result.code == status::handler_failed)
-    rows_.change(context_.retain_key(name, encode(idempotency_row{message_digest(handler, request.message), result})));
+    rows_.change(context_.retain(name, encode(idempotency_row{message_digest(handler, request.message), result}),
+                                 context_.app->key_retention));
   return result;
 }
 

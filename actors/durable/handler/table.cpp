@@ -118,8 +118,9 @@ void table_base::clear() {
 }
 
 const durable_handler* durable_type::find(std::string_view message, handler_kind kind) const noexcept {
-  auto found =
-    std::ranges::find_if(handlers, [&](const durable_handler& x) { return x.message == message && x.kind == kind; });
+  auto is_outcome = kind != handler_kind::message;
+  auto found = std::ranges::find_if(
+    handlers, [&](const durable_handler& x) { return x.is_outcome == is_outcome && x.message == message; });
   return found == handlers.end() ? nullptr : &*found;
 }
 

@@ -24,11 +24,16 @@ void actor_batch::on_due(const row_name& parts, const std::string& name, const b
         return fire_timer(name, decode_row<timer_row>(name, value));
       return rows_.erase(name);
     case row_kind::effect: return retry_effect(name, decode_row<effect_row>(name, value));
-    case row_kind::recheck: return rows_.erase(name), recheck_asks(decode_row<std::string>(name, value));
+    case row_kind::recheck: rows_.erase(name); return continue_recheck(decode_row<std::string>(name, value));
+    case row_kind::purged_ask: return deliver_purged_ask(name, value);
+    case row_kind::broken_promises: return handlers_.complete_broken_promises();
     case row_kind::waiting_ask: return recheck_ask(name);
     case row_kind::garbage: {
       auto names = decode_row<garbage_row>(name, value);
-      if (auto next = rows_.erase_range_limited(names.first, names.end, erased_rows_max))
+      auto next = kind_of(names.first) == row_kind::ask
+                    ? cancel_asks(names)
+                    : rows_.erase_range_limited(names.first, names.end, erased_rows_max);
+      if (next)
         return rows_.put(name, encode(garbage_row{*next, names.end}), now());
       return rows_.erase(name);
     }
@@ -55,12 +60,13 @@ void actor_batch::fire_timer(const std::string& name, timer_row timer) {
   if (result.code == status::suspended)
     return rows_.put(name, encode(timer), timer.due, timer.failures != 0);
   timer.last_error = result.payload.view();
-  if (result.code == status::unknown_fields) {
+  if (is_blocked(result)) {
     auto retry_at = context_.backoff_deadline(std::chrono::seconds{1}, timer.attempts++, std::chrono::seconds{30});
     return rows_.put(name, encode(timer), retry_at, true);
   }
   // It stays a timer rather than become a dead letter, so that `cancel`, a replacement and `destroy` still remove it.
-  ++timer.failures;
+  if (++timer.failures == 1)
+    ++record_.failures;
   if (!is_periodic)
     return rows_.change({.name = name, .value = encode(timer), .listed = true});
   next.failures = timer.failures;

@@ -50,6 +50,8 @@ class shape_describer {
 public:
   /// `defaults` is null for a value that is not a field, and is therefore never omitted.
   std::string type_of(const shape& type, const zero_map* defaults = nullptr) {
+    if (type.is_promise)
+      return fmt::format("promise<{}>", type.promised != nullptr ? type_of(type.promised()) : "void");
     if (type.is == shape::form::structure && type.target == nullptr)
       return define(type, defaults != nullptr ? *defaults : zero_defaults(type));
     if (type.is == shape::form::pair || type.is == shape::form::tuple)
@@ -112,13 +114,35 @@ private:
   std::map<const shape*, std::vector<std::pair<zero_map, std::string>>> titles_;
 };
 
+/// A promise is only a number, so anywhere but in its actor's state it would lose its meaning.
+class promise_finder {
+public:
+  bool has_misplaced(const shape& type, bool is_in_state) {
+    if (type.is_promise)
+      return !is_in_state;
+    if (!seen_.emplace(&type, is_in_state).second)
+      return false;
+    auto may_hold = is_in_state && type.is != shape::form::table;
+    return std::ranges::any_of(type.parts, [&](const auto& part) { return has_misplaced(part.source(), may_hold); });
+  }
+
+private:
+  std::set<std::pair<const shape*, bool>> seen_;
+};
+
 failure_or<schema> describe_roots(const root_shapes& roots, const std::set<std::string>& retired_names = {}) {
   shape_describer describer;
   describer.result.retired = retired_names;
   for (const auto& [title, members] : roots) {
     try {
-      for (const auto& [name, source] : members)
+      for (const auto& [name, source] : members) {
+        if (source != nullptr && promise_finder{}.has_misplaced(source(), title.starts_with("actor ")))
+          return invalid_argument(fmt::format("the {} has a promise in {}: keep promises in ordinary members of their "
+                                              "actor, such as a std::map, and pass on the key",
+                                              title,
+                                              title.starts_with("actor ") ? "a table" : fmt::format("its {}", name)));
         describer.result.sections[title].push_back({name, source != nullptr ? describer.type_of(source()) : "void"});
+      }
     } catch (const failure& error) {
       return error;
     } catch (const std::exception& error) {
@@ -188,7 +212,7 @@ failure_or<schema> schema_of(const std::vector<detail::durable_type>& types, con
   for (const auto& type : types) {
     roots["actor " + type.name] = {{"state", type.state_shape}};
     for (const auto& x : type.handlers)
-      if (x.kind == detail::handler_kind::message) // the receiver or the effect defines an outcome
+      if (!x.is_outcome) // the receiver or the effect defines an outcome
         roots["message " + type.name + "." + x.message] = {{"request", x.message_shape},
                                                            {"response", x.response_shape}};
   }

@@ -26,6 +26,7 @@ struct field_trimmer {
   std::string_view pending = in.rest();
   std::string out = {};
   std::uint64_t memory = 0;
+  std::vector<std::uint64_t>* promises = nullptr; ///< If set, receives their numbers.
 
   /// Returns true if the value is zero. `defaults` is null where the reader constructs a fresh value.
   bool copy(const shape& type, const zero_map* defaults = nullptr) {
@@ -78,6 +79,8 @@ struct field_trimmer {
     if (!in.ok())
       return false;
     flush();
+    if (promises != nullptr && type.is_promise && found > 0)
+      promises->push_back(detail::value_reader{in.rest()}.get_unsigned());
     if (defaults == nullptr && fixed == nullptr)
       defaults = &zero_defaults(type);
     auto limit = fixed != nullptr && fixed->contains(&type) ? fixed->at(&type) : found;
@@ -254,6 +257,13 @@ bool is_well_formed(const shape& type, std::string_view data) {
   trimmer.copy(type);
   auto error = trimmer.in.finish();
   return !error || error->code == status::unknown_fields;
+}
+
+std::vector<std::uint64_t> promises_in(const shape& type, std::string_view data) {
+  const field_counts all;
+  std::vector<std::uint64_t> found;
+  field_trimmer{.in = detail::value_reader{data}, .fixed = &all, .promises = &found}.copy(type);
+  return found;
 }
 
 bytes with_all_fields(const shape& type, std::string_view data) {

@@ -31,6 +31,9 @@ bool is_well_formed(const detail::shape& type, std::string_view data);
 /// data are well-formed.
 bytes with_all_fields(const detail::shape& type, std::string_view data);
 
+/// Returns the numbers of all promises in a valid value.
+std::vector<std::uint64_t> promises_in(const detail::shape& type, std::string_view data);
+
 /// Returns the digest that an idempotency key stores. `handler` is null if this release lacks the message.
 std::uint64_t message_digest(const detail::durable_handler* handler, const detail::packed& message);
 

@@ -65,6 +65,14 @@ public:
     return name(row_kind::ask, encode_number(incarnation) + encode_number(number));
   }
 
+  [[nodiscard]] std::string promise_row_name(std::uint64_t number) const {
+    return name(row_kind::promise, encode_number(number));
+  }
+
+  [[nodiscard]] std::string result_row_name(std::uint64_t promise) const {
+    return name(row_kind::result, encode_number(promise));
+  }
+
   /// If the row exists, the result has a value.
   [[nodiscard]] std::optional<row_change> get(const std::string& name) const;
 

@@ -44,7 +44,7 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
       return found;
     };
     if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage) || has(row_kind::suspension)
-        || has(row_kind::waiting_ask))
+        || has(row_kind::waiting_ask) || has(row_kind::purged_ask) || has(row_kind::broken_promises))
       return {stored.name, stored.value};
     auto outbox = rows.name(row_kind::outbox);
     if (auto next = staged.lower_bound(outbox); next != staged.end() && next->first.starts_with(outbox))
@@ -55,7 +55,25 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
   });
 }
 
-/// Removes or postpones a due record, request receipt or idempotency key.
+/// The retention of a workflow's key starts with its result. Returns when to look again, unless that has expired too.
+std::optional<millis> find_key_extension(const host_context& context, const durable_id& actor, const bytes& content) {
+  auto key = decode<idempotency_row>(content);
+  auto rest = key && key->first.code == status::accepted ? decode<continuation>(key->first.payload) : failure{};
+  auto ticket = rest && rest->is_promise ? decode<promise_ticket>(rest->read.payload) : failure{};
+  if (!ticket)
+    return std::nullopt;
+  auto now = time_of(context.now());
+  return context.with_rows(actor, [&](const actor_rows& rows) -> std::optional<millis> {
+    // In this order, because the promise may be settled between the two reads.
+    if (rows.get(rows.promise_row_name(ticket->number)))
+      return now + std::max(context.app->key_retention, audit_interval_max);
+    if (auto result = rows.get(rows.result_row_name(ticket->number)))
+      return std::max(now, result->deadline.value_or(now)) + audit_interval_min;
+    return std::nullopt;
+  });
+}
+
+/// Removes or postpones a due record, request receipt, idempotency key or result.
 row_change expire(const host_context& context, const row_name& parts, const row& stored, const change_map& staged) {
   if (parts.kind == row_kind::record)
     return expire_record(context, parts.actor, stored, staged);
@@ -63,7 +81,10 @@ row_change expire(const host_context& context, const row_name& parts, const row&
     return *later;
   auto [content, guard] = unpack_guarded(stored.value);
   if (parts.kind == row_kind::key && !guard) // nothing proves the key's age
-    return context.retain_key(stored.name, content);
+    return context.retain(stored.name, content, context.app->key_retention);
+  if (parts.kind == row_kind::key)
+    if (auto later = find_key_extension(context, parts.actor, content))
+      return {stored.name, stored.value, false, later};
   if (parts.kind == row_kind::receipt)
     if (auto receipt = decode<request_receipt>(content); receipt && time_of(context.now()) <= receipt->keep_until)
       return {stored.name, stored.value, false, receipt->keep_until};
@@ -105,7 +126,8 @@ void classify(const host_context& context, due_queue queue, row& stored, const c
         to.channels.emplace_back(parts->actor, parts->peer());
       break;
     case due_queue::inbox: to.inbox_receipts.push_back(std::move(stored)); break;
-    case due_queue::suspensions: break;
+    case due_queue::suspensions:
+    case due_queue::waits: break;
     case due_queue::expiry:
       to.expiries.push_back({expire(context, *parts, stored, staged), hash64(stored.value.view())});
   }
@@ -144,9 +166,48 @@ void measure(const host_context& context, const row& stored, millis now, backlog
   }
 }
 
+open_wait describe_wait(const row_name& parts, const row& stored) {
+  open_wait found{
+    .actor = parts.actor.name, .message = {}, .time = time_of(hlc_timestamp{message_number(stored.name)})};
+  if (auto ask = parts.kind == row_kind::ask ? decode<ask_row>(stored.value) : failure{}) {
+    found.message = ask->message;
+    found.peer = ask->receiver;
+  } else if (auto promise = decode<promise_row>(stored.value)) {
+    found.message = promise->message.type;
+    found.peer = promise->asker;
+  }
+  return found;
+}
+
+std::optional<open_wait> find_oldest_wait(const host_context& context, row_kind kind, const std::string& type) {
+  time_span end = wait_index_key(kind, type, millis{hlc_timestamp::milliseconds_max});
+  std::optional<row_storage::deadline_cursor> next{{wait_index_key(kind, type, {})}};
+  for (int i = 0; i < audit_pages_max && next && next->deadline < end; ++i) {
+    auto page = read_page(context, due_queue::waits, *next, next->deadline + millis{1}); // only the very next rows
+    for (const auto& each : page.rows)
+      if (auto parts = parse_name(each.name); parts && parts->actor.type == type)
+        return describe_wait(*parts, each);
+    next = std::move(page.next);
+  }
+  return std::nullopt;
+}
+
+void find_oldest_waits(const host_context& context, backlog& to) {
+  for (const auto& type : context.app->types) {
+    auto add = [&](row_kind kind, bool detail::durable_handler::*is_needed) {
+      if (std::ranges::any_of(type.handlers, is_needed))
+        if (auto oldest = find_oldest_wait(context, kind, type.name))
+          to.oldest_waits.emplace(wait_group{kind, type.name}, *std::move(oldest));
+    };
+    add(row_kind::ask, &detail::durable_handler::is_outcome);
+    add(row_kind::promise, &detail::durable_handler::returns_promise);
+  }
+}
+
 audit_result audit(const host_context& context) {
   audit_result result;
-  auto now = time_of(context.now());
+  auto now = result.found.time = time_of(context.now());
+  find_oldest_waits(context, result.found);
   row_storage::deadline_page suspended{{}, row_storage::deadline_cursor{}};
   for (int i = 0; i < audit_pages_max && suspended.rows.empty() && suspended.next; ++i)
     suspended = read_page(context, due_queue::suspensions, *suspended.next, steady_time_max);
@@ -154,7 +215,7 @@ audit_result audit(const host_context& context) {
     if (auto cause = decode<incident>(each.value); cause && result.found.suspended.size() < named_suspensions_max)
       result.found.suspended.push_back(*cause);
   for (auto queue : due_queues) {
-    if (queue == due_queue::suspensions)
+    if (queue >= due_queue::suspensions)
       continue;
     auto& head = result.heads[static_cast<std::size_t>(queue)];
     time_span end = queue == due_queue::effects ? steady_time_max : now; // an effect also ages during its backoff
@@ -254,7 +315,9 @@ bool due_scanner::is_retrying(due_queue queue) const {
 void due_scanner::on_commit(const earliest_deadlines& added) {
   if (added.by_queue[static_cast<std::size_t>(due_queue::suspensions)])
     audit_at_ = {};
-  for (std::size_t i = 0; i < queues_.size(); ++i)
+  if (added.by_queue[static_cast<std::size_t>(due_queue::waits)])
+    audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+  for (std::size_t i = 0; i < static_cast<std::size_t>(due_queue::waits); ++i)
     if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].first.next.deadline)
       queues_[i].first.next = {*added.by_queue[i]};
 }

@@ -110,6 +110,8 @@ std::uint64_t queue_position(std::string_view effect) {
 
 due_queue queue_of(std::string_view name) {
   switch (kind_of(name)) {
+    case row_kind::broken_promises:
+    case row_kind::purged_ask:
     case row_kind::recheck:
     case row_kind::waiting_ask:
     case row_kind::timer: return due_queue::timers;
@@ -119,8 +121,17 @@ due_queue queue_of(std::string_view name) {
     case row_kind::channel: return due_queue::messages;
     case row_kind::inbox: return due_queue::inbox;
     case row_kind::suspension: return due_queue::suspensions;
+    case row_kind::ask:
+    case row_kind::promise: return due_queue::waits;
     default: return due_queue::expiry;
   }
+}
+
+millis wait_index_key(row_kind kind, std::string_view type, millis since) {
+  constexpr std::uint64_t ranges = 1024, range_size = hlc_timestamp::milliseconds_max + 1;
+  static_assert(millis{ranges * range_size} <= steady_time_max);
+  auto range = hash64(type) % (ranges / 2) * 2 + (kind == row_kind::promise ? 1 : 0);
+  return millis{static_cast<millis::rep>(range * range_size)} + since;
 }
 
 std::string group_of(std::string_view name, bool listed) {
@@ -128,10 +139,12 @@ std::string group_of(std::string_view name, bool listed) {
   if (end == std::string_view::npos || end == 0)
     return {};
   switch (static_cast<row_kind>(name.front())) {
-    case row_kind::record:
-      if (!listed) // a request can name any type
+    case row_kind::ask:    // those of Kommander 0.10 were not counted, and need no recount in this way
+    case row_kind::record: // a request can name any type
+      if (!listed)
         return {};
       [[fallthrough]];
+    case row_kind::promise:
     case row_kind::dead_letter:
     case row_kind::suspension:
     case row_kind::effect:

@@ -22,18 +22,22 @@ enum class row_kind : char {
   garbage = 'g',      ///< Number: `garbage_row`.
   history = 'h',      ///< Number: `history_entry`.
   inbox = 'i',        ///< Sender: `inbox_receipt`.
+  result = 'j',       ///< Number of a promise: `result_row`.
   key = 'k',          ///< Idempotency key: `idempotency_row`.
   channel = 'l',      ///< Receiver: `channel_row`. Listed while it has an error.
   timer = 'm',        ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
   effect_name = 'n',  ///< Incarnation, name: the row name of the pending effect.
   outbox = 'o',       ///< Receiver, number: `envelope`.
-  ask = 'q',          ///< Incarnation, number: `ask_row`.
+  promise = 'p',      ///< Number: `promise_row`. Listed.
+  ask = 'q',          ///< Incarnation, number: `ask_row`. Listed, unless it is from Kommander 0.10.
+  purged_ask = 'Q',   ///< Number: `purged_ask`.
   receipt = 'r',      ///< Client id: `request_receipt`.
   suspension = 's',   ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
   repair = 'u',      ///< No suffix: the log time of the last `resume`, `set` or `destroy`. Overrules earlier incidents.
   table = 't',       ///< Table number, key: the application's value.
   recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
   waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
+  broken_promises = 'z', ///< No suffix and no content. Some promise rows are no longer in the record.
   staged_messages = 'x', ///< A shared row, with the senders' type, a zero and a number: `staging_row`. Listed.
   staged_receipts = 'y', ///< A shared row, with a random name: `staging_row`.
 };
@@ -47,12 +51,17 @@ inline bool is_staging_row(std::string_view name) noexcept {
 }
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
-enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry, suspensions };
+/// The last two are indexes for the audit, whose rows are never due.
+enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry, suspensions, waits };
 
-inline constexpr std::array due_queues{due_queue::timers, due_queue::effects, due_queue::messages,
-                                       due_queue::inbox,  due_queue::expiry,  due_queue::suspensions};
+inline constexpr std::array due_queues{due_queue::timers, due_queue::effects,     due_queue::messages, due_queue::inbox,
+                                       due_queue::expiry, due_queue::suspensions, due_queue::waits};
 
 due_queue queue_of(std::string_view name);
+
+/// Returns the "deadline" of an ask or promise row. It sorts the rows of one kind and actor type by their age, so that the
+/// oldest is found with one seek. A few types may share a range of keys.
+millis wait_index_key(row_kind kind, std::string_view type, millis since);
 
 /// Sender and receiver.
 using channel_id = std::pair<durable_id, durable_id>;
@@ -88,14 +97,15 @@ shared_row_id receipts_row(std::uint32_t first_hash, std::uint64_t random);
 /// Unset if the name is malformed.
 std::optional<row_name> parse_name(std::string_view name);
 
-/// Returns the number at the end of an outbox row's name.
+/// Returns the number at the end of the name of an outbox, ask or promise row.
 std::uint64_t message_number(std::string_view name);
 
 /// Returns the position of an ordered effect's row in its queue, from 1. Returns 0 for any other effect.
 std::uint64_t queue_position(std::string_view effect);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
-/// records, suspensions, dead letters, effects, channels, timers, outbox rows and their staging rows are counted.
+/// records, suspensions, dead letters, effects, channels, timers, promises, asks, outbox rows and their staging rows are
+/// counted.
 std::string group_of(std::string_view name, bool listed);
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
@@ -108,7 +118,7 @@ struct steady_guard {
 };
 KOMMANDER_FIELDS(steady_guard, partition, until, length, date)
 
-/// Value of an idempotency, receipt or timer row. With a guard, it is stored as a zero byte (which no other struct in
+/// Value of an idempotency, result, receipt or timer row. With a guard, it is stored as a zero byte (which no other struct in
 /// this file starts with) followed by this struct. Without one, it is stored as the bare content.
 struct guarded_value {
   bytes content;
@@ -142,6 +152,9 @@ struct actor_record {
   /// An operator has discarded one of its messages. A late push may still deliver that, unless later ones leave receipts.
   bool has_purged = false;
   std::uint64_t destroyed_at = 0; ///< Log clock reading at the last `destroy`, comparable with message numbers.
+  std::vector<std::uint64_t> promises = {}; ///< The numbers of the pending ones, ascending. All are in the state.
+  std::uint64_t failures = 0; ///< Dead letters and failed timers so far. Each one wakes the waiting callers.
+  bool needs_recheck = false; ///< The state has changed since the recheck row's pass began.
 
   [[nodiscard]] bool is_outbox_at_limit() const noexcept {
     return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
@@ -155,9 +168,9 @@ struct actor_record {
     outbox_bytes -= size;
   }
 };
-KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
-                 layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end,
-                 has_purged, destroyed_at)
+KOMMANDER_FIELDS_AND_TAIL(actor_record, (promises, failures, needs_recheck), version, state, last_number, incarnation,
+                          outbox_messages, outbox_bytes, keep_until, layout, state_version, is_suspended, waiting_asks,
+                          named_effects, history_first, history_end, has_purged, destroyed_at)
 
 struct outbox_usage {
   std::uint64_t messages = 0;
@@ -243,10 +256,38 @@ struct ask_row {
 };
 KOMMANDER_FIELDS(ask_row, receiver, message)
 
+/// An ask whose message an operator has discarded. Its outcome is due.
+struct purged_ask {
+  durable_id receiver;
+  packed message;
+  std::uint64_t incarnation = 0;
+  trace_context trace = {};
+};
+KOMMANDER_FIELDS(purged_ask, receiver, message, incarnation, trace)
+
+/// Says who gets the result of a promise. Nobody does if the request was a timer or a sent message.
+struct promise_row {
+  packed message; ///< The request. It has its payload only for an asker.
+  std::uint64_t token = 0;
+  std::uint64_t incarnation = 0;
+  millis retention = {}; ///< For an outside caller: how long to keep the result.
+  std::optional<durable_id> asker = {};
+  std::uint64_t ask = 0;
+  trace_context trace = {};
+};
+KOMMANDER_FIELDS_AND_TRACE(promise_row, message, token, incarnation, retention, asker, ask)
+
+/// The result of a promise. It is written once, outlives `destroy`, and expires like an idempotency key.
+struct result_row {
+  std::uint64_t token = 0;
+  actor_response response;
+};
+KOMMANDER_FIELDS(result_row, token, response)
+
 /// An ask that its receiver has taken from the channel, and whose read has no result yet.
 struct waiting_ask {
   packed message;
-  std::optional<packed> continuation = {}; ///< If set, the message has been applied. Otherwise it is itself the read.
+  std::optional<packed> continuation = {}; ///< Only from Kommander 0.10: the read of an applied message.
   std::uint64_t ask = 0;
   std::uint64_t incarnation = 0; ///< Of the receiver.
   trace_context trace = {};
@@ -264,7 +305,7 @@ struct effect_row {
   std::uint64_t incarnation =
     0; ///< Of the emitter. For a row of 0.9.0, the default matches only if it was never destroyed.
   std::int64_t sequence = 0;
-  bool is_awaited = false;                  ///< The emitting release handles `completed`.
+  bool is_awaited = false;                  ///< The emitting release handles its success.
   bool needs_value = false;                 ///< That handler takes a value.
   bool is_dispatched = false;               ///< The latest attempt may have started, and has no result yet.
   std::optional<call_outcome> outcome = {}; ///< If set, only its delivery remains. The default kind delivers nothing.

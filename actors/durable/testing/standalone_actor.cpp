@@ -9,6 +9,8 @@ namespace kommander::testing {
 /// Runs handlers with the cluster's own invoker, and stands in for its store.
 class basic_standalone_actor::implementation final : private key_rows {
 public:
+  using result_callback = std::function<void(const failure_or<bytes>&)>;
+
   struct output {
     durable_id to;
     detail::packed content;
@@ -31,24 +33,34 @@ public:
     advance(std::chrono::sys_days{std::chrono::year{2030} / 1 / 1}.time_since_epoch());
   }
 
+  /// If the handler returns a pending promise, `on_result` gets its result later.
   failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> from,
-                        const detail::call_outcome& reason) {
+                        const detail::call_outcome& outcome = {}, result_callback on_result = {}) {
     if (auto error = durable::check_size("the message " + handler.message, payload.size(), durable_message_bytes_max))
       return *error;
     object_.reset();
     auto response =
-      invoker_.emplace(context_, rows_, record, post_commit_).run({handler.message, payload}, from, reason, nullptr);
+      invoker_.emplace(context_, rows_, record, post_commit_).run({handler.message, payload}, from, outcome, nullptr);
     if (!durable::is_applied(response))
       return response.result();
+    if (response.code == status::accepted) {
+      auto ticket = decode<durable::promise_ticket>(response.payload).value();
+      invoker_->keep_result(ticket, app_->key_retention);
+      callbacks_.emplace(ticket.number, std::move(on_result));
+      response.payload = bytes{handler.message + " has been applied, but has no result yet; see call_async"};
+    }
     commit();
+    complete_broken_promises();
     end_cancelled_effects();
-    if (handler.continuation == nullptr)
-      return std::move(response.payload);
-    auto read = decode<detail::packed>(response.payload).value();
-    auto result = run(*type().find(read.type), read.payload, from, {});
-    if (result || result.error().code == status::rejected)
-      return result;
-    return failure{status::accepted, handler.message + " has been applied, but " + result.error().message};
+    return response.result();
+  }
+
+  failure_or<done> bounce(const durable_id& receiver, const detail::packed& message,
+                          const detail::call_outcome& outcome) {
+    const auto* handler = type().find_outcome(message.type);
+    if (handler == nullptr)
+      return dead_letter_error(message, outcome, "has no handler for it");
+    return decoded_response<done>(run(*handler, message.payload, receiver, outcome));
   }
 
   /// Fails where a cluster would store a dead letter.
@@ -61,13 +73,11 @@ public:
       invoker_->remove_effect(call.row, *rows_.load<durable::effect_row>(call.row));
     commit();
     outcome.id = call.id;
-    const auto* handler = type().find(call.content.type, outcome.kind);
+    const auto* handler = type().find_outcome(call.content.type);
     if (handler == nullptr && outcome.kind == detail::handler_kind::completed)
       return done{};
     if (handler == nullptr || call.incarnation != record.incarnation)
-      return failure{status::not_found, durable::describe_input(call.content.type, outcome.kind)
-                                          + " is a dead letter, because the actor "
-                                          + (handler == nullptr ? "has no handler for it" : "was destroyed")};
+      return dead_letter_error(call.content, outcome, handler == nullptr ? "has no handler for it" : "was destroyed");
     return decoded_response<done>(run(*handler, call.content.payload, call.callee, outcome));
   }
 
@@ -113,6 +123,25 @@ private:
         return;
   }
 
+  static failure dead_letter_error(const detail::packed& message, const detail::call_outcome& outcome,
+                                   const char* cause) {
+    return {status::not_found,
+            durable::describe_input(message.type, outcome.kind) + " is a dead letter, because the actor " + cause};
+  }
+
+  void complete_broken_promises() {
+    while (stored_.contains(rows_.name(durable::row_kind::broken_promises))) {
+      invoker_->complete_broken_promises();
+      commit();
+    }
+  }
+
+  void report_result(const durable::row_change& result) {
+    auto waiting = callbacks_.extract(durable::message_number(result.name));
+    if (waiting.mapped())
+      waiting.mapped()(durable::decode_row<durable::result_row>(result.name, *result.value).response.result());
+  }
+
   void end_cancelled_effects() {
     while (!cancelled_.empty()) {
       auto next = cancelled_.extract(cancelled_.begin());
@@ -142,6 +171,8 @@ private:
         posted.emplace(next.position.number, std::pair{output{name.peer(), std::move(next.message)}, next.ask});
       } else if (name.kind == durable::row_kind::effect && change.value) {
         record_effect(change.name, durable::decode_row<durable::effect_row>(change.name, *change.value));
+      } else if (name.kind == durable::row_kind::result) {
+        report_result(change);
       } else if (name.kind == durable::row_kind::timer) {
         auto timer = name.suffix.substr(sizeof record.incarnation);
         timers.erase(timer);
@@ -172,10 +203,12 @@ private:
                                  .counters = std::make_shared<durable::host_metrics>(*app_),
                                  .now = [this] { return hlc_timestamp{++clock.time}; },
                                  .random = [this] { return ++clock.time; },
+                                 .steady = [] { return std::chrono::milliseconds{0}; },
                                  .uncertainty = [] { return std::chrono::milliseconds{0}; },
                                  .is_standalone = true};
   std::map<std::string, bytes, std::less<>> stored_;
   std::map<std::string, detail::call_outcome> cancelled_; ///< By row.
+  std::map<std::uint64_t, result_callback> callbacks_;    ///< By promise.
   std::uint64_t incarnation_ = 0;                         ///< As of the last commit.
   durable::actor_rows rows_;
   durable::post_commit_actions post_commit_;
@@ -210,9 +243,8 @@ void basic_standalone_actor::run_for(std::chrono::milliseconds time) {
     else
       own_->timers.erase(next);
     own_->advance(fired.due);
-    auto handler = handler_of(fired.message.type.c_str());
-    handler.continuation = nullptr; // nobody awaits the result
-    if (auto response = run(handler, fired.message.payload, {}); !response)
+    auto response = run(handler_of(fired.message.type.c_str()), fired.message.payload, {});
+    if (!response && outcome(response.error().code) != proposal_outcome::applied)
       throw cluster_failure{"the timer \"" + name + "\" has failed: " + response.error().message};
   }
   own_->advance(end);
@@ -230,8 +262,20 @@ bool basic_standalone_actor::exists() const noexcept {
 }
 
 failure_or<bytes> basic_standalone_actor::run(const detail::durable_handler& handler, const bytes& payload,
-                                              std::optional<durable_id> sender, const detail::call_outcome& reason) {
-  return own_->run(handler, payload, std::move(sender), reason);
+                                              std::optional<durable_id> sender) {
+  return own_->run(handler, payload, std::move(sender));
+}
+
+void basic_standalone_actor::run_async(const detail::durable_handler& handler, const bytes& payload,
+                                       std::function<void(const failure_or<bytes>&)> on_response) {
+  auto first = own_->run(handler, payload, std::nullopt, {}, on_response);
+  if (first || first.error().code != status::accepted)
+    on_response(first);
+}
+
+failure_or<done> basic_standalone_actor::bounce(durable_id receiver, const detail::packed& message,
+                                                const detail::call_outcome& outcome) {
+  return own_->bounce(receiver, message, outcome);
 }
 
 const detail::durable_handler& basic_standalone_actor::handler_of(const char* message) const {

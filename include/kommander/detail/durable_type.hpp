@@ -17,9 +17,6 @@
 
 namespace kommander {
 
-template <class Read>
-struct deferred;
-
 /// Identifies a durable actor.
 struct durable_id {
   std::string type; ///< The actor type's name in `KOMMANDER_FIELDS`.
@@ -68,6 +65,12 @@ public:
                     const std::type_info& identity) = 0;
   virtual void destroy() = 0;
 
+  /// Returns the number of a new promise; never 0.
+  virtual std::uint64_t make_promise() = 0;
+  [[nodiscard]] virtual bool is_pending(std::uint64_t promise) const = 0;
+  /// `result` is the encoded value for `success`, and otherwise the reason. Does nothing unless it is pending.
+  virtual void settle_promise(std::uint64_t promise, status code, bytes result) = 0;
+
   /// Allocates the number of a new, empty table; never 0.
   virtual std::uint64_t new_table() = 0;
   virtual void drop_table(std::uint64_t table) = 0;
@@ -99,6 +102,25 @@ public:
 
 private:
   context* context_ = nullptr;
+  invocation* outer_ = nullptr; ///< Of this thread, if a handler uses a `standalone_actor`.
+};
+
+/// A type-erased promise. It can be anywhere in the state, so it finds its invocation through the thread.
+class promise_base {
+public:
+  [[nodiscard]] bool pending() const;
+  void reject(std::string_view reason);
+  void abandon(std::string_view reason);
+
+  static std::uint64_t number_of(const promise_base& x) noexcept {
+    return x.number_;
+  }
+
+protected:
+  /// Throws outside a handler.
+  void settle(status code, bytes result);
+
+  std::uint64_t number_ = 0;
 };
 
 template <class T>
@@ -341,25 +363,19 @@ template <class T, class Message>
 using returned_by =
   decltype(detail::call_handler(std::declval<T&>(), std::declval<const Message&>(), std::declval<context&>()));
 
-/// True if the handler returns the result of `context::wait_for`.
+/// True if the handler returns a promise.
 template <class T, class Message>
-concept defers = is_instance<returned_by<T, Message>, deferred>;
+concept defers = is_instance<returned_by<T, Message>, promise>;
 
-template <class T, class Message>
-auto responding_message() {
-  if constexpr (defers<T, Message>)
-    return std::type_identity<decltype(returned_by<T, Message>::read)>{};
-  else
-    return std::type_identity<Message>{};
-}
+template <class Returned>
+struct promised_value : std::type_identity<Returned> {};
 
-/// The read that a handler waits for, or else the message itself.
-template <class T, class Message>
-using continuation_of = typename decltype(responding_message<T, Message>())::type;
+template <class Value>
+struct promised_value<promise<Value>> : std::type_identity<Value> {};
 
 /// What the caller receives; may be `void`.
 template <class T, class Message>
-using handler_result = returned_by<T, continuation_of<T, Message>>;
+using handler_result = typename promised_value<returned_by<T, Message>>::type;
 
 /// The first error in a message or its handler. Later ones may be mere consequences.
 enum class handler_error { none, no_fields, has_table, no_handler, two_handlers, wrong_response };
@@ -424,29 +440,34 @@ void report_conversion() {
                   "this message converts to another one, whose handler would run: add on(const Message&) for it");
 }
 
-template <class T, class Message, class... Listed>
-void report_continuation() {
-  static_assert(
-    !defers<T, Message> || (reads<T, continuation_of<T, Message>> && one_of<continuation_of<T, Message>, Listed...>),
-    "wait_for takes a read of this actor: give it a const handler, and list it in KOMMANDER_DURABLE");
+template <class T, class Message>
+void report_promise() {
+  static_assert(!defers<T, Message> || !reads<T, Message>,
+                "a const handler cannot return a promise: to make its caller wait, throw kommander::not_yet");
 }
 
 template <class T, class Outcome>
 void report_outcome(std::type_identity<Outcome>) {
-  using parts = outcome_traits<Outcome>;
-  static_assert(handles<T, Outcome>, "the handler of an outcome is public and takes a const reference: "
-                                     "on(const kommander::rejected<Message>&)");
+  static_assert(handles<T, Outcome>,
+                "the handler of an outcome is public and takes a const reference, and then optionally the context: "
+                "on(const kommander::outcome_of<Message, Value>&, kommander::context&)");
   static_assert(!handles_without_context<T, Outcome> || !handles_with_context<T, Outcome>,
                 "this outcome has a handler with a context and one without: remove one");
-  static_assert(parts::kind != handler_kind::completed || accepts_argument<T, rejected<typename parts::message>&>,
-                "a call that can complete can also be rejected: add on(const kommander::rejected<Message>&)");
 }
+
+template <class T, class Message>
+concept has_template_handler = requires(T& object, const Message& message) {
+  object.template on<>(message);
+}
+|| requires(T& object, const Message& message, context& ctx) {
+  object.template on<>(message, ctx);
+};
 
 /// A context does not know its actor's type, so this checks that some actor has the handler. The rest is checked at run time.
 template <class Message, class Value>
 void report_ask() {
-  static_assert(is_filled<type_slot<completed<Message, Value>>> || is_filled<type_slot<completed<Message>>>,
-                "ask needs on(const kommander::completed<Message, Value>&) in the asking actor, where Value is the "
+  static_assert(is_filled<type_slot<outcome_of<Message, Value>>> || is_filled<type_slot<outcome_of<Message>>>,
+                "ask needs on(const kommander::outcome_of<Message, Value>&) in the asking actor, where Value is the "
                 "receiver's return type; or use send");
 }
 
@@ -458,9 +479,12 @@ auto report_definition() {
   static_assert(sizeof...(Messages) > 0, "list the messages of the actor: KOMMANDER_DURABLE(account, deposit, ...)");
   (report_handler<T, Messages>(), ...);
   (report_conversion<T, Messages, Messages...>(), ...);
-  (report_continuation<T, Messages, Messages...>(), ...);
-  static_assert(!handles<T, completed<packed>> && !handles<T, rejected<packed>> && !handles<T, unknown<packed>>,
-                "a template cannot handle outcomes: write a handler for each message, or constrain the template");
+  (report_promise<T, Messages>(), ...);
+  // A handler that deduces, but takes none of the messages, can only be meant for outcomes.
+  static_assert(
+    !handles<T, outcome_of<packed>> && (!has_deducing_handler<T> || (has_template_handler<T, Messages> || ...)),
+    "a template cannot handle outcomes: write on(const kommander::outcome_of<Message, Value>&) for each "
+    "message, and exclude outcomes from any template for messages");
   for_each_outcome<T>([](auto outcome) { detail::report_outcome<T>(outcome); });
 }
 
@@ -511,7 +535,7 @@ public:
 
 KOMMANDER_OPEN_ENUM(handler_kind)
 
-/// The parts of a `completed`, `rejected` or `unknown` besides its message.
+/// The parts of an `outcome_of` besides its message.
 struct call_outcome {
   handler_kind kind = handler_kind::message; ///< The default stands for an ordinary message.
   std::string reason = {};
@@ -519,19 +543,41 @@ struct call_outcome {
   bytes value = {};
   std::string id = {};
   std::int64_t sequence = 0; ///< Of an effect, so that the retry of its dead letter can keep it.
+  bool is_applied = false;   ///< True for a failure that has followed the commit of the receiver's handler.
 };
-KOMMANDER_FIELDS(call_outcome, kind, reason, is_bug, value, id, sequence)
+
+/// A type-erased outcome, which records whether its handler has looked at it.
+class outcome_base {
+public:
+  explicit outcome_base(const call_outcome& content) noexcept : content_{content} {}
+
+  outcome_base(const outcome_base&) = delete;
+  outcome_base& operator=(const outcome_base&) = delete;
+
+  /// Throws unless the handler has checked for the way in which the call has ended.
+  static void require_checked(const outcome_base& x);
+
+protected:
+  /// Returns whether the call has ended in this way.
+  [[nodiscard]] bool check_for(handler_kind kind) const noexcept;
+
+  /// Throws if the call has failed.
+  void require_success() const;
+
+  const call_outcome& content_;
+  mutable bool is_checked_ = false;
+};
 
 struct durable_handler {
-  std::string message; ///< Stable type name.
-  handler_kind kind = handler_kind::message;
+  std::string message;     ///< Stable type name.
+  bool is_outcome = false; ///< True if it takes the outcomes of the message.
   bool is_read = false;
-  /// Runs the handler and returns its encoded response, empty for `void`. With a continuation, it returns that as a `packed`.
+  /// Runs the handler and returns its encoded response, empty for `void`, or the encoded number of its promise.
   bytes (*run)(durable_object& object, const bytes& payload, const call_outcome& outcome, invocation& in) = nullptr;
   shape_source message_shape = nullptr;
-  shape_source response_shape = nullptr; ///< Of `handler_result`, or of `completed::value`. Null for `void`.
+  shape_source response_shape = nullptr; ///< Of `handler_result`, or of `outcome_of::value`. Null for `void`.
   const std::type_info* response_type = &typeid(void); ///< The type of that shape.
-  const char* continuation = nullptr;                  ///< Name of the read that the handler passes to `wait_for`.
+  bool returns_promise = false;
 };
 
 struct durable_type {
@@ -541,9 +587,13 @@ struct durable_type {
   shape_source state_shape = nullptr;
   std::vector<durable_handler> handlers = {};
 
-  /// Returns null if there is no such handler.
+  /// Returns null if there is no such handler. All kinds of outcomes have the same one.
   [[nodiscard]] const durable_handler* find(std::string_view message,
                                             handler_kind kind = handler_kind::message) const noexcept;
+
+  [[nodiscard]] const durable_handler* find_outcome(std::string_view message) const noexcept {
+    return find(message, handler_kind::completed);
+  }
 };
 
 /// A message that is offered to clients.
@@ -587,7 +637,7 @@ public:
     auto& ctx = lease.get();
     auto& own = static_cast<object_of&>(object).stored.object;
     if constexpr (defers<T, Message>)
-      return encode(detail::pack(detail::call_handler(own, unpack<Message>(payload, in), ctx).read));
+      return encode(promise_base::number_of(detail::call_handler(own, unpack<Message>(payload, in), ctx)));
     else if constexpr (std::is_void_v<handler_result<T, Message>>)
       return detail::call_handler(own, unpack<Message>(payload, in), ctx), bytes{};
     else
@@ -597,19 +647,13 @@ public:
   template <class Outcome>
   static bytes run_outcome(durable_object& object, const bytes& payload, const call_outcome& outcome, invocation& in) {
     using parts = outcome_traits<Outcome>;
-    auto call = [&](auto... rest) {
-      context_lease lease{in};
-      detail::call_handler(static_cast<object_of&>(object).stored.object,
-                           Outcome{unpack<typename parts::message>(payload, in), std::move(rest)...}, lease.get());
-    };
-    if constexpr (parts::kind == handler_kind::rejected)
-      call(outcome.reason, outcome.is_bug);
-    else if constexpr (parts::kind == handler_kind::unknown)
-      call(outcome.reason, outcome.id);
-    else if constexpr (std::is_void_v<typename parts::value>)
-      call();
-    else
-      call(unpack<typename parts::value>(outcome.value, in));
+    Outcome received{unpack<typename parts::message>(payload, in), outcome};
+    if constexpr (!std::is_void_v<typename parts::value>)
+      if (outcome.kind == handler_kind::completed)
+        received.value_ = unpack<typename parts::value>(outcome.value, in);
+    context_lease lease{in};
+    detail::call_handler(static_cast<object_of&>(object).stored.object, std::as_const(received), lease.get());
+    outcome_base::require_checked(received);
     return {};
   }
 
@@ -619,14 +663,13 @@ public:
 template <class T, class... Messages>
 durable_type describe(message_list<Messages...>) {
   durable_type type{name_of<T>(), object_of<T>::load, shape_of<stored_actor<T>>};
-  (type.handlers.push_back({name_of<Messages>(), handler_kind::message, reads<T, Messages>,
-                            object_of<T>::template run<Messages>, shape_of<Messages>,
-                            response_shape_of<handler_result<T, Messages>>, &typeid(handler_result<T, Messages>),
-                            defers<T, Messages> ? name_of<continuation_of<T, Messages>>() : nullptr}),
+  (type.handlers.push_back({name_of<Messages>(), false, reads<T, Messages>, object_of<T>::template run<Messages>,
+                            shape_of<Messages>, response_shape_of<handler_result<T, Messages>>,
+                            &typeid(handler_result<T, Messages>), defers<T, Messages>}),
    ...);
   for_each_outcome<T>([&]<class Outcome>(std::type_identity<Outcome>) {
     using parts = outcome_traits<Outcome>;
-    type.handlers.push_back({name_of<typename parts::message>(), parts::kind, reads<T, Outcome>,
+    type.handlers.push_back({name_of<typename parts::message>(), true, reads<T, Outcome>,
                              object_of<T>::template run_outcome<Outcome>, shape_of<typename parts::message>,
                              response_shape_of<typename parts::value>, &typeid(typename parts::value)});
   });

@@ -41,14 +41,14 @@ struct effect_info {
 struct effect_policy {
   /// An attempt fails after this time, and its later result is ignored. 1 ms to 24 h; time in the queue does not count.
   std::chrono::milliseconds timeout{30'000};
-  std::uint64_t attempts = 0; ///< After this many attempts the outcome is `unknown`. 0 means unlimited.
+  std::uint64_t attempts = 0; ///< After this many attempts the outcome is unknown. 0 means unlimited.
   /// Longest delay after the first failure, which then doubles. Jitter shortens each delay by up to half. 1 ms to 24 h.
   std::chrono::milliseconds backoff{500};
   std::chrono::milliseconds backoff_max{300'000}; ///< Limit on that delay, from `backoff` to 24 h.
   /// Attempts in flight on one node: 1 to 1,024 for a function, which takes a thread each, or to 65,536 for an actor.
   std::size_t concurrency = 64;
   /// If true, an effect starts only after its actor's previous one of this type has completed or been rejected. Such
-  /// effects have unlimited attempts and no name, because `unknown` would not end them for certain.
+  /// effects have unlimited attempts and no name, because an unknown outcome would not end them for certain.
   bool ordered = false;
   /// Attempts that start per second on one node, evenly spaced: 0.001 to 1,000,000, or 0 for no limit. Any node may lead
   /// partitions, so divide a service's limit by the number of nodes.

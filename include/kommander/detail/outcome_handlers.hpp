@@ -1,4 +1,4 @@
-/// Finds an actor's handlers for `completed`, `rejected` and `unknown` at compile time.
+/// Finds an actor's handlers for `outcome_of` at compile time.
 ///
 /// If the application had to list them, a forgotten one would silently never run. So `KOMMANDER_DURABLE` resolves a call
 /// of `on` with a probe that converts to any outcome. Each overload deduces that conversion, which records its type by
@@ -13,36 +13,23 @@ namespace kommander {
 class context;
 
 template <class Message, class Value = void>
-struct completed;
-
-template <class Message>
-struct rejected;
-
-template <class Message>
-struct unknown;
+class outcome_of;
 
 } // namespace kommander
 
 namespace kommander::detail {
 
-/// Whether a handler takes a message, or one of its outcomes. Stored.
+/// Whether an input is a message, or how its call has ended. Stored.
 enum class handler_kind : unsigned char { message, completed, rejected, unknown };
 
-template <handler_kind Kind, class Message, class Value = void>
+template <class Message, class Value>
 struct outcome_parts {
-  static constexpr auto kind = Kind;
   using message = Message;
   using value = Value;
 };
 
 template <class Message, class Value>
-outcome_parts<handler_kind::completed, Message, Value> parts_of_outcome(std::type_identity<completed<Message, Value>>);
-
-template <class Message>
-outcome_parts<handler_kind::rejected, Message> parts_of_outcome(std::type_identity<rejected<Message>>);
-
-template <class Message>
-outcome_parts<handler_kind::unknown, Message> parts_of_outcome(std::type_identity<unknown<Message>>);
+outcome_parts<Message, Value> parts_of_outcome(std::type_identity<outcome_of<Message, Value>>);
 
 template <class Outcome>
 using outcome_traits = decltype(detail::parts_of_outcome(std::type_identity<std::remove_const_t<Outcome>>{}));
@@ -92,16 +79,47 @@ struct outcome_probe {
   operator Outcome&() const; // NOLINT: implicit on purpose
 };
 
-/// Only its instantiation matters. With several handlers, the calls are ambiguous.
+struct any_argument {
+  template <class Parameter>
+  operator Parameter&() const; // NOLINT: implicit on purpose
+};
+
+template <class T, class... Arguments>
+inline constexpr bool accepts_arguments = requires(T& object) {
+  object.on(Arguments{}...);
+};
+
+/// The slot of an actor whose `deduction_probe` has been instantiated.
+template <class T>
+using deduction_slot = type_slot<T, -1>;
+
+/// To deduce the arguments of `outcome_of<Message>` from this class, the compiler must look at its bases, and so
+/// instantiates it. That happens before any constraint is checked.
+template <class T>
+struct deduction_probe {
+  static_assert(sizeof(fill_slot<deduction_slot<T>, void>) > 0);
+};
+
+/// Only its instantiation matters. With several handlers, the calls are ambiguous. It also tries wrong parameter lists,
+/// so that they can be reported.
 template <class T>
 auto find_outcome_handlers() {
-  [[maybe_unused]] constexpr bool without_context = requires(T & object) {
-    object.on(outcome_probe<T>{});
+  using probe = outcome_probe<T>;
+  using any = any_argument;
+  [[maybe_unused]] constexpr bool results[] = {accepts_arguments<T, probe>, accepts_arguments<T, probe, any>,
+                                               accepts_arguments<T, any, probe>, accepts_arguments<T, probe, any, any>,
+                                               accepts_arguments<T, any, probe, any>};
+  [[maybe_unused]] constexpr bool without_context = requires(T & object, deduction_probe<T> & argument) {
+    object.template on<>(argument);
   };
-  [[maybe_unused]] constexpr bool with_context = requires(T & object, context & ctx) {
-    object.on(outcome_probe<T>{}, ctx);
+  [[maybe_unused]] constexpr bool with_context = requires(T & object, deduction_probe<T> & argument, context & ctx) {
+    object.template on<>(argument, ctx);
   };
 }
+
+/// True if a handler deduces the arguments of a class template.
+template <class T>
+inline constexpr bool has_deducing_handler = is_filled<deduction_slot<T>>;
 
 /// Calls `visit` with the `std::type_identity` of each outcome that `T` handles.
 template <class T, int Index = 0, class Visit>

@@ -20,6 +20,9 @@ struct ref;
 template <class Key, class Value>
 class table;
 
+template <class T>
+class promise;
+
 } // namespace kommander
 
 namespace kommander::detail {
@@ -82,6 +85,8 @@ struct shape {
   std::uint64_t element_memory = 0;             ///< The `nominal_size` of a container's element.
   std::intmax_t numerator = 0, denominator = 0; ///< Unit of a duration or time point in seconds; otherwise 0.
   bool is_time_point = false;
+  bool is_promise = false;
+  shape_source promised = nullptr; ///< The value of a promise. Null for `void`.
   std::vector<part> parts;
   std::vector<enumerator> enumerators;
   /// Decodes and re-encodes a value, so that it has all fields of this release.
@@ -134,6 +139,10 @@ void fill_struct(shape& to) {
   to.renames = kommander_renames(fields_of<T>{});
   if constexpr (is_instance<T, ref>)
     to.target = detail::target_of(fields_of<T>{});
+  if constexpr (is_instance<T, promise>) {
+    to.is_promise = true;
+    to.promised = response_shape_of<typename T::value_type>;
+  }
   const T sample{};
   auto add = [&to]<class Field>(const char* name, const Field&) { to.add(name, shape_of<Field>); };
   kommander_fields(fields_of<T>{}, sample, add);

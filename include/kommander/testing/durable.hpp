@@ -238,7 +238,7 @@ public:
   void run_after(std::chrono::milliseconds delay, std::function<void()> action);
 
   /// Runs until all requests have been handled, all messages and outcomes delivered, and all effects have ended. It ignores
-  /// timers and whatever waits for a read. After `limit` of virtual time, throws with a list of the problems.
+  /// timers, and whatever waits for a read or a promise. After `limit` of virtual time, throws with a list of the problems.
   void wait_until_idle(std::chrono::seconds limit = std::chrono::minutes{2});
 
   // -- nodes ----------------------------------------------------------------------------------------------------------
@@ -381,9 +381,15 @@ protected:
   /// Encoded messages or effects, each with its actor.
   using outputs = std::vector<std::pair<durable_id, bytes>>;
 
-  /// Runs a handler and returns its encoded response. `reason` is for `rejected` handlers.
-  failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> sender,
-                        const detail::call_outcome& reason = {});
+  /// Runs a handler and returns its encoded response.
+  failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> sender);
+
+  /// Runs a handler, and calls `on_response` at once, or else when its promise is settled.
+  void run_async(const detail::durable_handler& handler, const bytes& payload,
+                 std::function<void(const failure_or<bytes>&)> on_response);
+
+  /// Runs the handler for the outcome of a sent message that `receiver` has rejected.
+  failure_or<done> bounce(durable_id receiver, const detail::packed& message, const detail::call_outcome& outcome);
 
   /// Returns the handler for this message type name.
   [[nodiscard]] const detail::durable_handler& handler_of(const char* message) const;
@@ -420,7 +426,7 @@ public:
 
   /// Runs a message's handler, with `sender` for `context::sender` and `reply`. Fails as a real handle would, but never
   /// waits: a read without a result gives `not_yet`, and an unfinished workflow `accepted`. An effect that a handler cancels ends
-  /// as `unknown` right after it; if that would leave a dead letter, this throws.
+  /// as unknown right after it; if that would leave a dead letter, this throws.
   template <class Message, class Response = response_to_message<T, Message>>
   call_result<Response> call(const Message& message, std::optional<durable_id> sender = {}) {
     if constexpr (detail::check_message<T, Message>())
@@ -430,16 +436,22 @@ public:
       return failure_or<Response>{failure{}};
   }
 
-  /// Runs the handler of `rejected<Message>`, as if `receiver` had rejected a message from `context::send`.
+  /// Like `call`, but for a workflow. The result gets its `value` when a later handler settles the promise.
+  template <class Message, class Response = response_to_message<T, Message>>
+  pending_ptr<failure_or<Response>> call_async(const Message& message) {
+    auto open = std::make_shared<pending<failure_or<Response>>>();
+    if constexpr (detail::check_message<T, Message>())
+      run_async(handler_of(detail::name_of<Message>()), encode(message),
+                [open](const failure_or<bytes>& found) { open->value.emplace(decoded_response<Response>(found)); });
+    return open;
+  }
+
+  /// Runs the handler of `outcome_of<Message>`, as if `receiver` had rejected a message from `context::send`. Fails if a
+  /// cluster would store a dead letter.
   template <class Message>
   call_result<done> reject(durable_id receiver, const Message& message, const std::string& reason,
                            bool is_bug = false) {
-    static_assert(detail::handles<T, rejected<Message>>, "the actor has no handler on(const rejected<Message>&)");
-    detail::durable_handler handler{detail::name_of<Message>(), detail::handler_kind::rejected,
-                                    detail::reads<T, rejected<Message>>,
-                                    detail::object_of<T>::template run_outcome<rejected<Message>>};
-    return decoded_response<done>(
-      run(handler, encode(message), std::move(receiver), {detail::handler_kind::rejected, reason, is_bug}));
+    return bounce(std::move(receiver), detail::pack(message), {detail::handler_kind::rejected, reason, is_bug});
   }
 
   /// Returns the asks and effects of this type that have no outcome yet, oldest first.
@@ -451,29 +463,29 @@ public:
     return found;
   }
 
-  /// Ends the oldest pending call of this type, or the oldest with this `pending_call::name`, with `completed`. Throws if
+  /// Ends the oldest pending call of this type, or the oldest with this `pending_call::name`, with a value. Throws if
   /// there is none. Fails if a cluster would store a dead letter, for example because the outcome's handler throws.
   template <class Message, class Value = done>
   call_result<done> complete(const Value& value = {}, std::string_view name = {}) {
     detail::call_outcome outcome{detail::handler_kind::completed};
     detail::for_each_outcome<T>([&]<class Outcome>(std::type_identity<Outcome>) {
       using expected = typename detail::outcome_traits<Outcome>::value;
-      if constexpr (std::is_same_v<Outcome, completed<Message, expected>> && !std::is_void_v<expected>) {
+      if constexpr (std::is_same_v<Outcome, outcome_of<Message, expected>> && !std::is_void_v<expected>) {
         static_assert(std::is_convertible_v<const Value&, expected>,
-                      "pass the Value that the actor's on(const completed<Message, Value>&) takes");
+                      "pass the Value that the actor's on(const outcome_of<Message, Value>&) takes");
         outcome.value = detail::encode_trimmed(static_cast<expected>(value));
       }
     });
     return end_call(detail::name_of<Message>(), name, std::move(outcome));
   }
 
-  /// Like `complete`, but ends the call with `rejected`.
+  /// Like `complete`, but ends the call with a rejection.
   template <class Message>
   call_result<done> reject(std::string reason, std::string_view name = {}) {
     return end_call(detail::name_of<Message>(), name, {detail::handler_kind::rejected, std::move(reason)});
   }
 
-  /// Like `complete`, but ends the call with `unknown`, as if an effect had used up its attempts.
+  /// Like `complete`, but ends the call as unknown, as if an effect had used up its attempts.
   template <class Message>
   call_result<done> give_up(std::string_view name = {}) {
     return end_call(detail::name_of<Message>(), name, {detail::handler_kind::unknown, "the test has given up"});

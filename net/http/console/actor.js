@@ -199,6 +199,7 @@ function idleItem(actor, repair) {
     silent.length > waitsPerSection && h('p', 'The history shows more such messages.'),
     itemsOf(actor, 'waiting_asks').length > 0 &&
       h('p', 'Other actors wait for its state to change. Their asks are listed below.'),
+    itemsOf(actor, 'promises').length > 0 && h('p', 'Callers wait for its promises, which are listed below.'),
     dim(
       silent.length > 0
         ? 'Not every message gets a reply. If one is due, open the receiver to see what became of the message.'
@@ -279,6 +280,10 @@ const sections = {
   asks: {
     title: 'Open asks',
     columns: [timeColumn('Asked', 'time_ms'), peerColumn('To'), messageColumn('Message'), statusColumn('Status')],
+  },
+  promises: {
+    title: 'Pending promises',
+    columns: [timeColumn('Made', 'time_ms'), peerColumn('Asked by'), messageColumn('Request')],
   },
   waiting_asks: {
     title: 'Asks from other actors',

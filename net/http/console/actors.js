@@ -1,6 +1,6 @@
 // Durable actor browser: types, names, dead letters and other problems.
 import {actorPage} from './actor.js';
-import {reload, watch} from './api.js';
+import {reload, state, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
 import * as format from './format.js';
 import {
@@ -46,6 +46,18 @@ export function actorsView([type, name], query) {
     class: 'number',
     cell: x => (isProblem && x[field] > 0 ? badge('warning', format.number(x[field])) : format.number(x[field])),
   });
+  const waits = (field, oldest) => ({
+    ...count(field, false),
+    cell: x => [
+      format.number(x[field]),
+      x[oldest] &&
+        h(
+          'p.dim',
+          actorLink({type: x.type, name: x[oldest].actor}, 'oldest'),
+          ': ' + format.duration(state.cluster.time_ms - x[oldest].time_ms),
+        ),
+    ],
+  });
   return [
     heading([], 'Durable actors', reloadButton()),
     typeSuspensions(),
@@ -61,6 +73,8 @@ export function actorsView([type, name], query) {
               [
                 {title: 'Type', class: 'name', cell: x => typeLink(x.type)},
                 ...['actors', 'outbox', 'timers', 'effects'].map(x => count(x, false)),
+                waits('asks', 'oldest_ask'),
+                waits('promises', 'oldest_promise'),
                 ...['dead_letters', 'failing_effects', 'waiting_messages', 'waiting_timers'].map(x => count(x, true)),
                 count('suspended', true),
               ],

@@ -97,6 +97,7 @@ function verdict() {
 
 /** A table of application metrics, summed over the members. */
 function metricsCard({name, label, columns, rows}) {
+  const isByType = ['durable', 'workflow'].includes(name);
   return card(
     'metrics-' + name,
     `Metrics of "${name}"`,
@@ -104,7 +105,7 @@ function metricsCard({name, label, columns, rows}) {
     table(
       'stacked',
       [
-        {title: format.words(label), class: 'name', cell: row => (name === 'durable' ? typeLink(row.key) : row.key)},
+        {title: format.words(label), class: 'name', cell: row => (isByType ? typeLink(row.key) : row.key)},
         ...columns.map((x, i) => ({
           title: format.words(x.name.replace(/_total$/, '')),
           help: x.help,

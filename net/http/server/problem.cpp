@@ -16,8 +16,10 @@ static int http_status_of(status code) noexcept {
     case status::member_not_found:
     case status::not_found:
     case status::proposal_not_found: return 404;
+    case status::broken_promise:
     case status::result_lost: return 410;
     case status::payload_too_large: return 413;
+    case status::workflow_failed:
     case status::rejected: return 422;
     case status::suspended: return 423; // not 503, or a load balancer would eject the node
     case status::errored:               // a rejection that depends on the state

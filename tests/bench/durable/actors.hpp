@@ -188,15 +188,15 @@ struct crawler {
     return totals.pending;
   }
 
-  void on(const completed<lookup, std::uint64_t>& last, context& here) {
+  void on(const outcome_of<lookup, std::uint64_t>& last, context& here) {
+    if (!last.ok()) {
+      --totals.pending;
+      return;
+    }
     const auto now = now_microseconds();
-    totals.peak = std::max(totals.peak, last.value);
+    totals.peak = std::max(totals.peak, last.value());
     totals.counted += now >= last.message.from && now < last.message.to ? 1 : 0;
     now < last.message.to ? here.emit(last.message) : void(--totals.pending);
-  }
-
-  void on(const rejected<lookup>&) {
-    --totals.pending;
   }
 
   lookup_totals on(const await_lookups&) const {

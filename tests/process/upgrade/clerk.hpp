@@ -1,4 +1,4 @@
-/// The durable actor in actors-2.tar.xz and actors-backup-2.tar.xz. The archives store its schema, so its types are frozen.
+/// The durable actor in actors-2.tar.xz and actors-backup-2.tar.xz. The archives store its schema, so its types may only grow.
 #pragma once
 
 #include <atomic>
@@ -34,7 +34,7 @@ KOMMANDER_FIELDS(note, text)
 struct tick {};
 KOMMANDER_FIELDS(tick)
 
-/// A workflow, whose result is `get_verdict`.
+/// A workflow. In the archives, its callers wait for `get_verdict`.
 struct review {};
 KOMMANDER_FIELDS(review)
 
@@ -68,6 +68,7 @@ struct clerk {
   std::string verdict;
   std::int64_t ticks = 0;
   kommander::table<std::string, std::string> files;
+  kommander::promise<std::string> decision; ///< Not in the archives.
 
   void on(const task& order, kommander::context& here);
 
@@ -84,14 +85,19 @@ struct clerk {
       here.cancel("periodic");
   }
 
-  kommander::deferred<get_verdict> on(const review&, kommander::context& here) {
+  kommander::promise<std::string> on(const review&, kommander::context& here) {
     record(here, "review");
-    return here.wait_for(get_verdict{});
+    decision = here.make_promise<std::string>();
+    return decision;
   }
 
   std::string on(const get_verdict&) const {
     if (verdict.empty())
       throw kommander::not_yet{};
+    if (verdict == "denied")
+      throw kommander::rejection{verdict};
+    if (verdict == "buggy")
+      throw std::out_of_range{verdict};
     return verdict;
   }
 
@@ -103,43 +109,29 @@ struct clerk {
     return files.get(question.key).value_or("");
   }
 
-  void on(const kommander::completed<note, std::string>& outcome, kommander::context& here) {
-    record(here, outcome.value);
+  void on(const kommander::outcome_of<note, std::string>& result, kommander::context& here) {
+    record(here, describe(result));
   }
 
-  void on(const kommander::rejected<note>& outcome, kommander::context& here) {
-    record(here, "rejected: " + outcome.reason);
+  void on(const kommander::outcome_of<review, std::string>& result, kommander::context& here) {
+    record(here, describe(result));
   }
 
-  void on(const kommander::completed<review, std::string>& outcome, kommander::context& here) {
-    record(here, outcome.value);
+  void on(const kommander::outcome_of<get_verdict, std::string>& result, kommander::context& here) {
+    record(here, describe(result));
   }
 
-  void on(const kommander::rejected<review>& outcome, kommander::context& here) {
-    record(here, "rejected: " + outcome.reason);
-  }
-
-  void on(const kommander::completed<get_verdict, std::string>& outcome, kommander::context& here) {
-    record(here, outcome.value);
-  }
-
-  void on(const kommander::rejected<get_verdict>& outcome, kommander::context& here) {
-    record(here, "rejected: " + outcome.reason);
-  }
-
-  void on(const kommander::completed<parcel, std::string>& outcome, kommander::context& here) {
-    record(here, outcome.value);
-  }
-
-  void on(const kommander::rejected<parcel>& outcome, kommander::context& here) {
-    record(here, "rejected: " + outcome.reason);
-  }
-
-  void on(const kommander::unknown<parcel>& outcome, kommander::context& here) {
-    record(here, "unknown: " + outcome.message.text);
+  void on(const kommander::outcome_of<parcel, std::string>& result, kommander::context& here) {
+    record(here, result.is_unknown() ? "unknown: " + result.message.text : describe(result));
   }
 
 private:
+  static std::string describe(const auto& result) {
+    if (result.ok())
+      return result.value();
+    return (result.is_applied() ? "failed: " : "rejected: ") + result.reason();
+  }
+
   void record(const kommander::context& here, const std::string& text) {
     if (here.name().starts_with("stuck"))
       stay_open();
@@ -148,7 +140,7 @@ private:
     journal += is_writing ? "old " + text : text;
   }
 };
-KOMMANDER_FIELDS(clerk, journal, verdict, ticks, files)
+KOMMANDER_FIELDS(clerk, journal, verdict, ticks, files, decision)
 KOMMANDER_DURABLE(clerk, task, note, tick, review, get_verdict, get_journal, get_file)
 
 inline void clerk::on(const task& order, kommander::context& here) {
@@ -162,7 +154,7 @@ inline void clerk::on(const task& order, kommander::context& here) {
   else if (action == "ask for verdict")
     here.ask<clerk>(target, get_verdict{});
   else if (action == "decide")
-    verdict = text;
+    decision.deliver(verdict = text);
   else if (action == "remind")
     here.send_after(text, std::chrono::milliseconds{1}, note{text});
   else if (action == "remind in 1000 years")

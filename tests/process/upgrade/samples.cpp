@@ -188,10 +188,28 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "request_batch.schema",
                                             "request_batch.subscription"};
 
-const std::set<std::string> format_3_fields{
-  "actor_record.has_purged",   "request_batch.slot", "envelope.first_number",     "dead_letter.first_number",
-  "actor_record.destroyed_at", "repair_actor.after", "repair_result.discarded",   "repair_result.next",
-  "effect_row.attempt_id",     "effect_row.key",     "effect_result.is_heartbeat"};
+const std::set<std::string> format_3_fields{"actor_record.has_purged",
+                                            "request_batch.slot",
+                                            "envelope.first_number",
+                                            "dead_letter.first_number",
+                                            "actor_record.destroyed_at",
+                                            "repair_actor.after",
+                                            "repair_result.discarded",
+                                            "repair_result.next",
+                                            "effect_row.attempt_id",
+                                            "effect_row.key",
+                                            "effect_result.is_heartbeat",
+                                            "call_outcome.is_applied",
+                                            "continuation.is_promise",
+                                            "continuation.remark",
+                                            "subscription_request.awaits_promises",
+                                            "envelope.is_cancellation",
+                                            "actor_record.promises",
+                                            "actor_record.failures",
+                                            "actor_record.needs_recheck",
+                                            "count_query.with_names",
+                                            "count_response.oldest_asks",
+                                            "count_response.oldest_promises"};
 
 enum class field_set { format_1, format_2, format_3 };
 
@@ -330,13 +348,14 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<
-    write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt, timer_row, effect_row,
-    dead_letter, garbage_row, ask_row, history_entry, waiting_ask, call_outcome, detail::table_head, host_task,
-    request_batch_result, continuation, change_list, push_result, store_query, receipt_check, bundle_result,
-    cleanup_entry, inspection_query, list_response, count_response, actor_details, repair_result, kv::wire::command,
-    kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value, envelope,
-    partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row, staging_row>();
+  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
+                        timer_row, effect_row, dead_letter, garbage_row, ask_row, history_entry, waiting_ask,
+                        call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
+                        push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
+                        list_response, count_response, actor_details, repair_result, kv::wire::command,
+                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value,
+                        envelope, partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row,
+                        staging_row, promise_ticket, promise_row, result_row, purged_ask>();
 }
 
 named_samples samples_of_small_formats() {

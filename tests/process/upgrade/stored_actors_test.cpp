@@ -418,6 +418,25 @@ CAF_TEST(open work of release 0 10 completes exactly once from a backup) {
   finish_open_work(scratch / "data");
 }
 
+CAF_TEST(a workflow of release 0 10 fails as applied and not because of a bug in its read) {
+  temporary_directory scratch;
+  unpack_archive("actors-2", scratch / "data");
+  clerk_node node{scratch / "data"};
+  node.serve();
+  auto decide = [&](const std::string& verdict) {
+    node.run("judge", {"decide", verdict});
+    node.run("workflow", {"decide", verdict});
+    return node.call("workflow", archived::review{}, review_key).error();
+  };
+  CAF_CHECK(decide("buggy").code == kommander::status::accepted);
+  CAF_CHECK(decide("denied").code == kommander::status::workflow_failed);
+  CAF_CHECK(eventually([&] { return node.journal("awaits workflow") == "failed: denied"; }));
+
+  node.run("workflow", {"destroy"});
+  auto of_successor = decide("approved");
+  CAF_CHECK(of_successor.code == kommander::status::accepted && contains(of_successor.message, "destroyed"));
+}
+
 CAF_TEST(a backup of release 0 10 gets the defaults of the fields that were appended since) {
   temporary_directory scratch;
   restore_clerks(scratch);

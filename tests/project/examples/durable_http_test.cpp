@@ -369,6 +369,19 @@ CAF_TEST(a committed workflow is never reported as not applied) {
   CAF_CHECK(last.status == 0 || last.status == 202);
 }
 
+CAF_TEST(a failed or broken workflow is applied and its key keeps that result) {
+  auto ends_with = [&](const std::string& name, int http_status, const std::string& code) {
+    auto ended = post(name + "/submit?wait_ms=0", "", "Idempotency-Key: k\r\n");
+    return ended.status == http_status && test::contains(ended.body, "\"" + code + R"(","outcome":"applied")");
+  };
+  CAF_CHECK(ends_with("a", 202, "accepted") && ends_with("b", 202, "accepted"));
+  CAF_CHECK(test::contains(raw_http_client{port}.ask("GET /v1/actors").body, R"("promises":2)"));
+  CAF_CHECK_EQUAL(post("a/decide", R"({"approves":false})").status, 200);
+  CAF_CHECK_EQUAL(post("a/decide").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{port}.ask("POST /v1/actor-repairs/destroy/approval/b").status, 200);
+  CAF_CHECK(ends_with("a", 422, "workflow_failed") && ends_with("b", 410, "broken_promise"));
+}
+
 CAF_TEST(a watch follows its read until an error or a disconnect or the loss of its permission) {
   CAF_CHECK_EQUAL(open("GET", "a/submit/watch").response().status, 400);
   CAF_CHECK_EQUAL(open("GET", "a/other/watch").response().status, 404);

@@ -120,14 +120,13 @@ CAF_TEST(the second release reads the old accounts and an old leader keeps its n
   bank.check_replicas();
 }
 
-CAF_TEST(the caller of a payment learns that the account is closed) {
+CAF_TEST(the caller of a payment learns that the account has rejected it) {
   using namespace workflows_page;
   durable_cluster<account, payment> bank{{.partitions = 2}};
   CAF_CHECK_EQUAL(response_in(bank.call<payment>("1", pay{"bob", 5})), 5);
-  response_in(bank.call<account>("bob", close_account{}));
-  auto second = bank.call<payment>("2", pay{"bob", 5});
-  CAF_REQUIRE(ends_with(status::rejected, second));
-  CAF_CHECK_EQUAL(second.error().message, "the account is closed");
+  auto second = bank.call<payment>("2", pay{"bob", 0});
+  CAF_REQUIRE(ends_with(status::workflow_failed, second));
+  CAF_CHECK_EQUAL(second.error().message, "a credit needs at least one cent");
 }
 
 CAF_TEST_FIXTURE_SCOPE(messages_page_tests, full_bank)
@@ -182,7 +181,6 @@ CAF_TEST(the auction is awaited and watched) {
   auto bids = house.call_async<auction>("vase", bids_from{});
   CAF_CHECK(house.call<auction>("vase", bid{"ann"}).ok());
   CAF_CHECK_EQUAL(response_in(house.await(bids)).size(), 1U);
-  auto winner = house.ask<std::string>(house.client().with_wait(5min).actor<auction>("vase"), start{});
-  CAF_CHECK_EQUAL(house.await(winner), "ann");
+  house.run_for(1s);
   CAF_CHECK_EQUAL(out.str(), "0 bids\n1 bids\n");
 }

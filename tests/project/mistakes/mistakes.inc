@@ -82,18 +82,20 @@ ACTOR(no_handler, withdraw, int on(const deposit&);)                            
 ACTOR(wrong_signature, deposit, int on(const deposit&, int);)                      // needs a public handler
 ACTOR(private_handler, deposit, private : int on(const deposit&);)                 // needs a public handler
 ACTOR(changes_message, deposit, int on(deposit&);)                                 // needs a public handler
-ACTOR(changes_rejection, deposit, int on(const deposit&); void on(rejected<deposit>&);) // takes a const reference
+ACTOR(changes_rejection, deposit, int on(const deposit&); void on(outcome_of<deposit, bool>&);) // takes a const reference
 ACTOR(both, deposit, int on(const deposit&); int on(const deposit&, context&);)    // and one without
 ACTOR(bare_message, order, int on(const order&);)                                  // needs KOMMANDER_FIELDS
 ACTOR(bare_response, deposit, invoice on(const deposit&);)                           // has no encoding
 ACTOR(bare_element, deposit, std::vector<char> on(const deposit&);)                // has no encoding
 ACTOR(table_in_message, with_table, void on(const with_table&);)                   // a table must be a direct member
 ACTOR(no_default, deposit, no_default(int); void on(const deposit&);)              // needs a default constructor
-ACTOR(optimist, deposit, void on(const deposit&); void on(const completed<deposit, bool>&);) // can also be rejected
-ACTOR(hidden, deposit, void on(const deposit&); private : void on(const unknown<deposit>&);) // takes a const reference
-ACTOR(generic, deposit, void on(const deposit&); template <class M> void on(const rejected<M>&);) // cannot handle outcomes
+ACTOR(swapped, deposit, void on(const deposit&); void on(context&, const outcome_of<deposit, bool>&);) // takes a const reference
+ACTOR(surplus, deposit, void on(const deposit&); void on(const outcome_of<deposit, bool>&, context&, int);) // takes a const reference
+ACTOR(constrained, deposit, void on(const deposit&); template <std::same_as<deposit> M> void on(const outcome_of<M>&);) // cannot handle outcomes
+ACTOR(hidden, deposit, void on(const deposit&); private : void on(const outcome_of<deposit, bool>&);) // takes a const reference
+ACTOR(generic, deposit, void on(const deposit&); template <class M> void on(const outcome_of<M>&);) // cannot handle outcomes
 ACTOR(deaf, deposit, void on(const deposit& x, context& here) { here.ask<good>("a", x); })   // ask needs on
-ACTOR(awaits_write, deposit, deferred<withdraw> on(const deposit&, context&);)               // wait_for takes a read
+ACTOR(promising_read, deposit, promise<int> on(const deposit&) const;) // cannot return a promise
 
 struct bare_actor {
   void on(const deposit&);

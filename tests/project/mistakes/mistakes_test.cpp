@@ -127,10 +127,9 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "this is a failure_or",
                             "takes a const reference",
                             "has a mutable member",
-                            "can also be rejected",
                             "cannot handle outcomes",
                             "ask needs on",
-                            "wait_for takes a read",
+                            "cannot return a promise",
                             "converts to another one"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);

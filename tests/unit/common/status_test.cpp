@@ -20,7 +20,8 @@ struct retry_row {
 const std::map<retry, retry_row> retry_rows{
   {retry::never,
    {"never", "success payload_too_large invalid_argument unauthorized rejected result_lost term_changed worker_failed "
-             "not_found handler_failed key_conflict schema_conflict version_conflict accepted"}},
+             "not_found handler_failed key_conflict schema_conflict version_conflict accepted workflow_failed "
+             "broken_promise"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
   {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,
@@ -58,7 +59,8 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
                     || code == status::key_conflict; // no retry shows the outcome
     CAF_CHECK((needs_session || is_final) == (outcome(code) == proposal_outcome::unknown));
     CAF_CHECK(needs_session || is_valid(code));
-    CAF_CHECK((code == status::success || code == status::accepted) == (outcome(code) == proposal_outcome::applied));
+    auto is_workflow = code == status::accepted || code == status::workflow_failed || code == status::broken_promise;
+    CAF_CHECK((code == status::success || is_workflow) == (outcome(code) == proposal_outcome::applied));
   }
 }
 

@@ -25,6 +25,7 @@ struct switches {
 
 struct counter {
   std::int64_t total = 0;
+  std::vector<std::pair<std::int64_t, promise<std::string>>> visitors; ///< With their goals.
 
   std::int64_t on(const add& x) {
     total += x.amount;
@@ -32,6 +33,9 @@ struct counter {
       throw rejection{"negative"};
     if (x.amount == -2)
       throw not_yet{}; // a bug, because this is no read
+    for (auto& [goal, departure] : visitors)
+      if (total >= goal)
+        total == 13 ? departure.reject("unlucky") : departure.deliver(std::to_string(total));
     return total;
   }
 
@@ -46,8 +50,9 @@ struct counter {
   }
 
   auto on(const enter& x, context& here) {
-    ++total;
-    return here.wait_for(reach{x.goal});
+    visitors.emplace_back(x.goal, here.make_promise<std::string>());
+    on(add{1});
+    return visitors.back().second;
   }
 
   void on(const act&, context& here) {
@@ -58,7 +63,7 @@ struct counter {
     here.destroy();
   }
 };
-KOMMANDER_FIELDS(counter, total)
+KOMMANDER_FIELDS(counter, total, visitors)
 KOMMANDER_DURABLE(counter, add, reach, enter, act, finish)
 
 struct asker {
@@ -70,20 +75,37 @@ struct asker {
       throw std::out_of_range{"outcome"};
   }
 
-  // clang-format off
-  void on(const act&, context& here) { control.action(here); }
-  void on(const finish&, context& here) { here.destroy(); }
-  std::string on(const get_log&) const { return log; }
-  void on(const completed<add, std::int64_t>& x, context& here) {
-    record(here.sender()->name + "+" + std::to_string(x.message.amount) + "=" + std::to_string(x.value));
+  void on(const act&, context& here) {
+    control.action(here);
   }
-  void on(const rejected<add>& x) { record(x.is_bug ? "bug" : x.reason); }
-  void on(const completed<reach>&) { record("reached"); }
-  void on(const rejected<reach>&) { record("unreached"); }
-  void on(const completed<enter, std::string>& x) { record("left at " + x.value); }
-  void on(const rejected<enter>& x) { record(x.reason); }
-  void on(const unknown<enter>&) { record("unknown"); }
-  // clang-format on
+
+  void on(const finish&, context& here) {
+    here.destroy();
+  }
+
+  std::string on(const get_log&) const {
+    return log;
+  }
+
+  void on(const outcome_of<add, std::int64_t>& x, context& here) {
+    if (x.ok())
+      record(here.sender()->name + "+" + std::to_string(x.message.amount) + "=" + std::to_string(x.value()));
+    else if (x.is_unknown())
+      record(here.sender()->name + "+" + std::to_string(x.message.amount) + "?");
+    else
+      record(x.is_bug() ? "bug" : x.reason());
+  }
+
+  void on(const outcome_of<reach>& x) {
+    record(x.ok() ? "reached" : "unreached");
+  }
+
+  void on(const outcome_of<enter, std::string>& x) {
+    if (x.ok())
+      record("left at " + x.value());
+    else
+      record(x.is_unknown() ? "unknown" : x.reason());
+  }
 };
 KOMMANDER_FIELDS(asker, log)
 KOMMANDER_DURABLE(asker, act, finish, get_log)
@@ -166,7 +188,7 @@ CAF_TEST(an ask fails at once in an actor without a handler for its outcome) {
   control.action = [](context& here) { here.ask<counter>("c", add{1}); };
   auto result = x.call<counter>("other", act{});
   CAF_REQUIRE(code_of(result) == status::handler_failed);
-  CAF_CHECK(result.error().message.find("completed<add, Value>&) in counter") != std::string::npos);
+  CAF_CHECK(result.error().message.find("outcome_of<add, Value>&) in counter") != std::string::npos);
   x.wait_until_idle();
   CAF_CHECK_EQUAL(raise(0), 0);
 }
@@ -200,16 +222,50 @@ CAF_TEST(both actors show an open ask) {
 }
 
 CAF_TEST(an outcome never reaches the successor of a destroyed actor) {
-  start(reach{1});
+  start(enter{3});
   must(x.call<asker>("a", finish{}));
   x.run_for(3min); // the record expires, so the successor's numbering starts over
-  start(reach{2});
+  start(enter{4});
+  x.wait_until_idle();
   raise(1);
   CAF_CHECK(dead_letter().reason.find("destroyed") != std::string::npos);
   CAF_CHECK(code_of(x.retry(dead_letter())) == status::invalid_argument);
   CAF_CHECK_EQUAL(log(), "");
   raise(1);
+  CAF_CHECK_EQUAL(log(), "left at 4;");
+}
+
+CAF_TEST(a destroyed asker cancels its reads and its successor gets none of them) {
+  start(reach{1}, 1200);
+  x.wait_until_idle();
+  control.action = [](context& here) {
+    here.ask<counter>("c", reach{0}); // its outcome crosses its cancellation
+    here.destroy();
+  };
+  must(x.call<asker>("a", act{}));
+  start(reach{2});
+  CAF_CHECK_EQUAL(log(), "");
+  CAF_CHECK(x.rows()[row_kind::waiting_ask] == 1);
+  raise(1);
+  CAF_CHECK_EQUAL(log(), "");
+  raise(1);
   CAF_CHECK_EQUAL(log(), "reached;");
+  CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(a purged or deleted ask ends as unknown) {
+  must(x.repair({testing::id_of_actor<counter>("c"), repair_kind::suspend}));
+  for (auto amount : {1, 2, 3})
+    start(add{amount});
+  x.run_for(5s);
+  auto waiting = x.problems().at(0);
+  CAF_REQUIRE(waiting.kind == problem_kind::waiting_message);
+  must(x.discard(waiting));
+  must(x.repair({.actor = testing::id_of_actor<asker>("a"), .kind = repair_kind::purge, .limit = 1}));
+  x.run_for(1s);
+  must(x.repair({testing::id_of_actor<counter>("c"), repair_kind::resume}));
+  CAF_CHECK_EQUAL(log(), "c+1?;c+2?;c+3=3;");
+  CAF_CHECK(x.problems().empty() && x.counts().asks == 0);
 }
 
 CAF_TEST(an outcome waits for a release that handles it) {
@@ -239,23 +295,22 @@ CAF_TEST(an asked workflow responds at its end and blocks no later message) {
 
 CAF_TEST(a waiting ask sees a result that the same batch destroys) {
   control.action = [](context& here) {
+    here.ask<counter>("c", reach{5});
     here.ask<counter>("c", enter{5});
-    for (std::size_t i = 0; i < waiting_asks_max + 1; ++i) // these need not wait, so they do not count
+    for (std::size_t i = 0; i < 5; ++i)
       here.ask<counter>("c", enter{0});
     here.send<counter>("c", finish{});
   };
   must(x.call<asker>("a", act{}));
-  CAF_CHECK(log().starts_with("left at 2;left at 3;left at 4;left at 5;left at 5;"));
-  CAF_CHECK(log().ends_with("left at 258;"));
+  CAF_CHECK_EQUAL(log(), "left at 2;left at 3;left at 4;left at 5;reached;left at 5;left at 6;");
 }
 
-CAF_TEST(a bug in the awaited read does not reject an applied message) {
+CAF_TEST(a bug in a waiting read rejects its ask) {
+  start(reach{1});
+  x.wait_until_idle();
   control.fails_read = true;
-  start(enter{0});
-  CAF_CHECK_EQUAL(log(), "");
-  control.fails_read = false;
-  x.run_for(10s);
-  CAF_CHECK_EQUAL(log(), "left at 1;");
+  raise(1);
+  CAF_CHECK_EQUAL(log(), "unreached;");
 }
 
 CAF_TEST(destroying the receiver ends its waiting asks) {
@@ -263,22 +318,37 @@ CAF_TEST(destroying the receiver ends its waiting asks) {
   start(reach{5});
   x.wait_until_idle();
   must(x.call<counter>("c", finish{}));
+  x.run_for(1s);
   start(reach{5});
   x.wait_until_idle();
   must(x.repair({testing::id_of_actor<counter>("c"), repair_kind::destroy}));
   raise(5);
-  CAF_CHECK_EQUAL(log(), "unknown;unreached;unreached;");
+  CAF_CHECK_EQUAL(log(), "unreached;unknown;unreached;");
 }
 
-CAF_TEST(waiting asks are bounded and their results may fill several write sets) {
-  start(reach{1, 20'000}, waiting_asks_max + 1);
+CAF_TEST(any number of asks can wait and their results may fill several commits) {
+  start(reach{1, 20'000}, 400);
+  start(reach{2}, 1000);
   start(enter{0});
-  auto rejections = log();
-  CAF_CHECK_EQUAL(rejections, "unreached;counter \"c\" has 256 waiting asks, which is the limit; ask again later;");
-  CAF_CHECK_EQUAL(raise(1), 1);
-  CAF_CHECK_EQUAL(log().size(), rejections.size() + waiting_asks_max * std::string{"reached;"}.size());
-  start(enter{0});
-  CAF_CHECK(log().ends_with("left at 2;"));
+  const std::string reached = "reached;";
+  auto size = log().size();
+  CAF_CHECK_EQUAL(size, std::string{"left at 1;"}.size() + 400 * reached.size());
+  raise(1);
+  CAF_CHECK_EQUAL(log().size(), size + 1000 * reached.size());
+  CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(a change during a long recheck is seen by the asks that it has passed) {
+  start(reach{2});
+  start(reach{1'000'000}, 1500);
+  start(reach{2});
+  x.wait_until_idle();
+  control.action = [](context& here) {
+    for (auto i = 0; i < 2; ++i)
+      here.send<counter>("c", add{1});
+  };
+  must(x.call<asker>("a", act{}));
+  CAF_CHECK_EQUAL(log(), "reached;reached;");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -114,8 +114,9 @@ struct account {
     throw kommander::rejection{"no gifts"};
   }
 
-  void on(const kommander::rejected<gift>& back) {
-    end(back.message.id, back.message.cents);
+  void on(const kommander::outcome_of<gift>& back) {
+    if (back.is_rejected())
+      end(back.message.id, back.message.cents);
   }
 
   void on(const purse& given) {

@@ -22,4 +22,7 @@ void run_bank_backup(std::uint64_t seed, bank_stats& sum);
 /// Workflows, effects, waits and watches under the same faults. Then the orders must agree with the provider's books.
 void run_orders(std::uint64_t seed, bank_stats& sum);
 
+/// Many workflows at few actors under the same faults. Each caller, retry and asker must get its own result.
+void run_races(std::uint64_t seed, bank_stats& sum);
+
 } // namespace durable_test

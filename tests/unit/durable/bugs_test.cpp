@@ -194,6 +194,16 @@ CAF_TEST(the orders find bugs in effects and waits) {
   CAF_CHECK_NOT_EQUAL(first_complaint("lost-wakeup", 200, durable_test::run_orders), "");
 }
 
+CAF_TEST(the races find a mixed up or missing result) {
+  auto finds = [](const char* bug, const char* words) {
+    return first_complaint(bug, 10, durable_test::run_races).find(words) != std::string::npos;
+  };
+  CAF_CHECK(finds("latest-result-returned", "has got another result"));
+  CAF_CHECK(finds("dropped-promise-stays-pending", "does not end"));
+  check_found_by("key-expires-before-result", "durable_promises",
+                 "a key lasts as long as its workflow and then for its retention");
+}
+
 /// It also shows that the copies are sound without a bug.
 CAF_TEST(the fence protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");

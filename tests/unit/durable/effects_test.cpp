@@ -46,19 +46,15 @@ struct payer {
     return seen;
   }
 
-  void on(const completed<bill, std::string>& x) {
+  void on(const outcome_of<bill, std::string>& x) {
+    if (!x.ok()) {
+      seen += x.message.text + (x.is_unknown() ? "?" : "!" + x.reason()) + ";";
+      return;
+    }
     ++completions;
     if (rejects_receipts)
       throw rejection{"not now"};
-    seen += x.message.text + "=" + x.value + ";";
-  }
-
-  void on(const rejected<bill>& x) {
-    seen += x.message.text + "!" + x.reason + ";";
-  }
-
-  void on(const unknown<bill>& x) {
-    seen += x.message.text + "?;";
+    seen += x.message.text + "=" + x.value() + ";";
   }
 };
 KOMMANDER_FIELDS(payer, seen)
@@ -432,7 +428,7 @@ CAF_TEST(an actor serves a thousand effects at once and its end is a failure) {
 
 CAF_TEST(a wrong policy or result type fails the start) {
   billing x{[](provider& with) { return testing::release_of<old_payer>(with.options_with({})); }};
-  CAF_CHECK(says(x.run([](context& here) { here.emit(bill{}); }), "needs on(const kommander::completed<bill"));
+  CAF_CHECK(says(x.run([](context& here) { here.emit(bill{}); }), "needs on(const kommander::outcome_of<bill"));
   auto fails = [&](durable_options options, const char* words) {
     return says(detail::open_durable(*x.system, detail::describe_all<payer>(), std::move(options), {}), words);
   };

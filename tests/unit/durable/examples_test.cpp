@@ -12,6 +12,7 @@
 #include "examples/durable/order.hpp"
 #include "examples/durable/payment_books.hpp"
 #include "examples/durable/queue.hpp"
+#include "examples/durable/trip.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -425,6 +426,31 @@ CAF_TEST(an order that times out in its charge and cannot refund it shows the id
   CAF_CHECK(order.give_up<shop::refund>().ok());
   auto end = order.call(shop::get_outcome{}).value();
   CAF_CHECK(end.now == shop::phase::unknown && end.detail == id && !id.empty());
+}
+
+CAF_TEST(a trip undoes each step that may have taken effect and keeps its result) {
+  using namespace example::travel;
+  auto price = [](const auto&, const effect_info&) { return std::uint64_t{100}; };
+  std::vector<std::string> undone;
+  durable_options options;
+  options.on_effect<book_flight>(price).on_effect<book_hotel>(price);
+  options.on_effect<charge>([](const charge&, const effect_info&) { return std::string{}; }, {.attempts = 1});
+  options.on_effect<undo>([&](const undo& step, const effect_info&) { undone.push_back(step.service); });
+  testing::durable_cluster<trip> nodes{{}, options};
+  auto bank = nodes.script<charge, std::string>();
+  bank.complete("receipt").reject("declined").fail("bad gateway");
+  auto book_with = [&](const std::string& key) {
+    undone.clear();
+    auto result = nodes.call<trip>("ann", book{"LH1", "Ritz", "visa"}, {.key = key});
+    nodes.wait_until_idle();
+    std::ranges::sort(undone);
+    return result ? *result : std::string{to_string(result.error().code)};
+  };
+  using services = std::vector<std::string>;
+  CAF_CHECK(book_with("a") == "receipt" && undone.empty() && bank.attempts().at(0).effect.cents == 200);
+  CAF_CHECK((book_with("b") == "workflow_failed" && undone == services{"airline", "hotel"}));
+  CAF_CHECK((book_with("c") == "workflow_failed" && undone == services{"airline", "bank", "hotel"}));
+  CAF_CHECK(book_with("a") == "receipt" && nodes.counts().actors == 0 && nodes.problems().empty());
 }
 
 CAF_TEST(the provider declines a charge that arrives after its refund) {

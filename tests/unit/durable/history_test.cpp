@@ -16,22 +16,17 @@ struct fan_out {
 };
 KOMMANDER_FIELDS(fan_out, fails)
 
-struct verdict {};
-KOMMANDER_FIELDS(verdict)
-
 struct poller {
   auto on(const pass& x, context& here) {
     here.ask<tally>(x.to, add{1});
-    return here.wait_for(verdict{});
+    auto verdict = here.make_promise();
+    verdict.reject("failed");
+    return verdict;
   }
 
-  void on(const verdict&) const {
-    throw rejection{"failed"};
+  void on(const outcome_of<add>& result) {
+    result.ignore();
   }
-
-  void on(const completed<add>&) {}
-
-  void on(const kommander::rejected<add>&) {}
 
   void on(const poll&, context& here) {
     here.send_after("poll", 1s, poll{});
@@ -45,7 +40,7 @@ struct poller {
   }
 };
 KOMMANDER_FIELDS(poller)
-KOMMANDER_DURABLE(poller, poll, fan_out, pass, verdict)
+KOMMANDER_DURABLE(poller, poll, fan_out, pass)
 
 const durable_id pat{"poller", "pat"};
 
@@ -173,7 +168,7 @@ CAF_TEST(both ends of an ask record its response) {
 CAF_TEST(a repair that starts a failing workflow is reported as applied) {
   auto result = result_of<actor_response>(give(repair_actor{
     .actor = pat, .kind = repair_kind::send, .message = "pass", .content = R"({"to":"bob"})", .key = "k"}));
-  CAF_CHECK(result.code == status::accepted && history(pat).at(0).code == status::accepted);
+  CAF_CHECK(result.code == status::workflow_failed && history(pat).at(0).code == status::workflow_failed);
 }
 
 CAF_TEST(incidents and repairs are recorded but blocked requests are not ) {

@@ -116,8 +116,8 @@ struct buyer {
     here.send<supplier>("s", asked);
   }
 
-  void on(const rejected<order>&) {
-    ++returns;
+  void on(const outcome_of<order>& result) {
+    returns += result.is_rejected() ? 1 : 0;
   }
 
   int on(const get_returns&) const {
@@ -629,7 +629,8 @@ CAF_TEST(all leaders know the suspension of a type once it is acknowledged) {
 CAF_TEST(the report of the application follows that of the actors) {
   probe_cluster x{{}, {.report = [] { return application_report{{{"own", "key", {}}}, {{"Own", "text", ""}}}; }}};
   auto report = must(x.call(1, get_status{})).application;
-  CAF_CHECK(report.tables.at(0).name == "durable" && report.tables.at(1).name == "own" && report.problems.size() == 1);
+  CAF_CHECK(report.tables.at(0).name == "durable" && report.tables.at(1).name == "workflow");
+  CAF_CHECK(report.tables.at(2).name == "own" && report.problems.size() == 1);
 }
 
 CAF_TEST(the finding of a failed handler ends after ten minutes) {

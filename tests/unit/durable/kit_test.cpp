@@ -244,8 +244,39 @@ CAF_TEST(a cluster that does not become quiet names its problems) {
                   "after 2 s, 0 messages and 1 effects remain\nfailing_effect mail of probe \"" + x.ann + "\": no bad");
 }
 
+namespace watched_invoice {
+
+struct get_result {};
+KOMMANDER_FIELDS(get_result)
+
+struct invoice {
+  std::string result;
+  promise<std::string> receipt;
+
+  auto on(const kit_page::pay& request, context& here) {
+    here.emit(kit_page::charge{request.cents});
+    receipt = here.make_promise<std::string>();
+    return receipt;
+  }
+
+  void on(const outcome_of<kit_page::charge, std::string>& charged) {
+    result = charged.value();
+    receipt.deliver(result);
+  }
+
+  std::string on(const get_result&) const {
+    if (result.empty())
+      throw not_yet{};
+    return result;
+  }
+};
+KOMMANDER_FIELDS(invoice, result, receipt)
+KOMMANDER_DURABLE(invoice, kit_page::pay, get_result)
+
+} // namespace watched_invoice
+
 CAF_TEST(an idle cluster has finished its scripted effects but may have waiting reads) {
-  using kit_page::charge, kit_page::invoice, kit_page::get_result;
+  using kit_page::charge, watched_invoice::invoice, watched_invoice::get_result;
   durable_options options;
   options.on_effect<charge>(cafx::typed<std::string(charge, effect_info)>{}, {.timeout = 2s});
   testing::durable_cluster<invoice> x{{}, options};

@@ -268,7 +268,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
 struct manual_partition {
   std::shared_ptr<application> code = std::make_shared<application>(application{detail::describe_all<tally>()});
   std::shared_ptr<host_metrics> counters = std::make_shared<host_metrics>(*code);
-  store_rules rules = make_rules(code);
+  store_rules rules = make_rules(code, counters);
   rows_in_memory rows;
   partition_id partition{1};
   hash_range keys;

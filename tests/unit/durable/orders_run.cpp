@@ -11,27 +11,61 @@ namespace durable_test::orders {
 namespace shop = example::shop;
 using shop::phase;
 
-// clang-format off
 /// The order must reject all but the first of the `times` asks.
-struct buy { std::string order; shop::place wanted; std::uint32_t times = 1; }; KOMMANDER_FIELDS(buy, order, wanted, times)
-struct add_item {};                           KOMMANDER_FIELDS(add_item)
-struct get_size {};                           KOMMANDER_FIELDS(get_size)
-struct save_cart { std::uint64_t size = 0; }; KOMMANDER_FIELDS(save_cart, size)
-struct audit {};                              KOMMANDER_FIELDS(audit)
-struct purchase { std::uint32_t asks = 0, rejections = 0; std::vector<shop::progress> results; };
-KOMMANDER_FIELDS(purchase, asks, rejections, results)
+struct buy {
+  std::string order;
+  shop::place wanted;
+  std::uint32_t times = 1;
+};
+KOMMANDER_FIELDS(buy, order, wanted, times)
 
-/// A parent workflow.
+struct add_item {};
+KOMMANDER_FIELDS(add_item)
+
+struct get_size {};
+KOMMANDER_FIELDS(get_size)
+
+struct save_cart {
+  std::uint64_t size = 0;
+};
+KOMMANDER_FIELDS(save_cart, size)
+
+struct audit {};
+KOMMANDER_FIELDS(audit)
+
+struct purchase {
+  std::uint32_t asks = 0;
+  std::uint32_t rejections = 0;
+  std::vector<shop::progress> results;
+  std::vector<shop::progress> reads;
+};
+KOMMANDER_FIELDS(purchase, asks, rejections, results, reads)
+
+/// A parent workflow. It awaits both the order's promise and its waiting read.
 struct buyer {
   std::map<std::string, purchase> purchases;
 
   void on(const buy& x, context& here) {
     for (std::uint32_t i = 0; i < x.times; ++i, ++purchases[x.order].asks)
       here.ask<shop::order>(x.order, x.wanted);
+    here.ask<shop::order>(x.order, shop::get_outcome{});
   }
-  void on(const completed<shop::place, shop::progress>& x, context& here) { purchases[here.sender()->name].results.push_back(x.value); }
-  void on(const rejected<shop::place>&, context& here) { ++purchases[here.sender()->name].rejections; }
-  std::map<std::string, purchase> on(const audit&) const { return purchases; }
+
+  void on(const outcome_of<shop::place, shop::progress>& result, context& here) {
+    auto& own = purchases[here.sender()->name];
+    if (result.ok())
+      own.results.push_back(result.value());
+    else
+      ++own.rejections;
+  }
+
+  void on(const outcome_of<shop::get_outcome, shop::progress>& result, context& here) {
+    purchases[here.sender()->name].reads.push_back(result.value());
+  }
+
+  std::map<std::string, purchase> on(const audit&) const {
+    return purchases;
+  }
 };
 KOMMANDER_FIELDS(buyer, purchases)
 KOMMANDER_DURABLE(buyer, buy, audit)
@@ -40,15 +74,24 @@ struct cart {
   std::uint64_t size = 0;
   std::vector<std::uint64_t> saved;
 
-  void on(const add_item&, context& here) { here.emit(save_cart{++size}); }
-  void on(const completed<save_cart>& x) { saved.push_back(x.message.size); }
-  void on(const rejected<save_cart>&) { saved.push_back(0); }
-  std::uint64_t on(const get_size&) const { return size; }
-  std::vector<std::uint64_t> on(const audit&) const { return saved; }
+  void on(const add_item&, context& here) {
+    here.emit(save_cart{++size});
+  }
+
+  void on(const outcome_of<save_cart>& result) {
+    saved.push_back(result.ok() ? result.message.size : 0);
+  }
+
+  std::uint64_t on(const get_size&) const {
+    return size;
+  }
+
+  std::vector<std::uint64_t> on(const audit&) const {
+    return saved;
+  }
 };
 KOMMANDER_FIELDS(cart, size, saved)
 KOMMANDER_DURABLE(cart, add_item, get_size, audit)
-// clang-format on
 
 namespace {
 
@@ -118,8 +161,8 @@ public:
     auto rest = rows();
     expect(rest[row_kind::history] <= 3 * rest[row_kind::record], "the histories exceed their limit");
     rest.erase(row_kind::history);
-    for (auto kind : {row_kind::record, row_kind::key, row_kind::receipts, row_kind::last_batch, row_kind::inbox,
-                      row_kind::staged_receipts, row_kind::channel, row_kind::repair})
+    for (auto kind : {row_kind::record, row_kind::key, row_kind::result, row_kind::receipts, row_kind::last_batch,
+                      row_kind::inbox, row_kind::staged_receipts, row_kind::channel, row_kind::repair})
       rest.erase(kind);
     if (!rest.empty())
       expect(false, "some of the rows " + rows_text() + " should be gone");
@@ -345,7 +388,9 @@ private:
     for (const auto& each : x.placements) {
       const auto& got = *each->value;
       auto code = code_of(got);
-      expect(code != status::rejected && code != status::key_conflict, "a retry of " + x.name + " was not recognised");
+      expect(code != status::rejected && code != status::key_conflict && code != status::workflow_failed
+               && code != status::broken_promise,
+             "a retry of " + x.name + " was not recognised");
       expect(exists || outcome(code) != proposal_outcome::applied, x.name + " was applied, and is lost");
       expect(!got || is_same(*got, last), "a caller of " + x.name + " has got another result than the order has");
       ++sum[got                        ? (each == x.placements.front() ? "results awaited" : "results by key")
@@ -376,9 +421,10 @@ private:
     if (got.asks == 0)
       return expect(!x.delegation || (!*x.delegation->value && last.now == phase::empty),
                     "the purchase of " + x.name + " is lost");
-    expect(got.results.size() == 1 && got.rejections + 1 == got.asks,
+    expect(got.results.size() == 1 && got.reads.size() == 1 && got.rejections + 1 == got.asks,
            "an ask of " + x.name + " has no outcome, or two");
-    expect(is_same(got.results[0], last), "the parent of " + x.name + " has got another result than the order has");
+    expect(is_same(got.results[0], last) && is_same(got.reads[0], last),
+           "the parent of " + x.name + " has got another result than the order has");
     sum["outcomes at the parent"] += got.asks;
   }
 

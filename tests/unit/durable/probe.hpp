@@ -85,10 +85,11 @@ struct probe {
     add(order.text);
   }
 
-  void on(const rejected<parcel>& back, context& here) {
-    if (back.is_bug)
+  void on(const outcome_of<parcel>& back, context& here) {
+    if (back.is_bug())
       outside::present->returned_as_bug.insert(back.message.text);
-    add("back from " + here.sender().value().name + ": " + back.reason);
+    if (back.is_rejected())
+      add("back from " + here.sender().value().name + ": " + back.reason());
   }
 
   [[nodiscard]] std::string on(const notes_of&) const {

@@ -114,8 +114,9 @@ struct till {
     cents *= order.factor;
   }
 
-  void on(const rejected<multiply>&) {
-    cents = -1;
+  void on(const outcome_of<multiply>& result) {
+    if (result.is_rejected())
+      cents = -1;
   }
 
   void on(const plan& order, context& here);

@@ -444,7 +444,9 @@ struct payer {
     here.send<meter<int>>("ann", box<int>{-500});
   }
 
-  void on(const rejected<box<unsigned>>&) {}
+  void on(const outcome_of<box<unsigned>>& result) {
+    result.ignore();
+  }
 };
 KOMMANDER_FIELDS(payer)
 KOMMANDER_DURABLE(payer, box<unsigned>)

@@ -43,10 +43,13 @@ struct walker {
     return hops != 0 ? hops : throw not_yet{};
   }
 
-  void on(const completed<await_hop>&) {}
-  void on(const rejected<await_hop>&) {}
-  void on(const completed<parcel>&) {}
-  void on(const rejected<parcel>&) {}
+  void on(const outcome_of<await_hop>& result) {
+    result.ignore();
+  }
+
+  void on(const outcome_of<parcel>& result) {
+    result.ignore();
+  }
 };
 KOMMANDER_FIELDS(walker, hops)
 KOMMANDER_DURABLE(walker, hop, await_hop)

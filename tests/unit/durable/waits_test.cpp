@@ -29,25 +29,37 @@ KOMMANDER_FIELDS(demolish)
 
 struct tower {
   std::int64_t level = 0;
+  std::vector<std::pair<std::int64_t, promise<std::int64_t>>> climbers; ///< With their goals.
 
   static inline std::size_t reads = 0;
 
   std::int64_t on(const reach& x) const {
     ++reads;
-    if (level == -1)
-      throw rejection{"sunk"};
-    if (level == -2)
-      throw std::logic_error{"a bug"};
     return level >= x.level ? level : throw not_yet{};
   }
 
-  // clang-format off
-  std::int64_t on(const lift& x) { return level += x.by; }
-  auto on(const climb& x, context& here) { return ++level, here.wait_for(reach{x.level}); }
-  void on(const demolish&, context& here) { here.destroy(); }
-  // clang-format on
+  std::int64_t on(const lift& x) {
+    level += x.by;
+    for (auto& [goal, arrival] : climbers) {
+      if (level < 0)
+        arrival.reject("sunk");
+      else if (level >= goal)
+        arrival.deliver(level);
+    }
+    return level;
+  }
+
+  auto on(const climb& x, context& here) {
+    climbers.emplace_back(x.level, here.make_promise<std::int64_t>());
+    on(lift{});
+    return climbers.back().second;
+  }
+
+  void on(const demolish&, context& here) {
+    here.destroy();
+  }
 };
-KOMMANDER_FIELDS(tower, level)
+KOMMANDER_FIELDS(tower, level, climbers)
 KOMMANDER_DURABLE(tower, lift, reach, climb, demolish)
 
 using levels = std::vector<std::int64_t>;
@@ -105,16 +117,6 @@ CAF_TEST(an isolated leader that never steps down gives up its waits) {
   auto leader = t.x.leader_of<tower>("pisa");
   t.x.silence(leader);
   t.await_level(must(t.x.call<tower>("pisa", lift{}, {.node = leader % 3 + 1})));
-}
-
-CAF_TEST(a workflow cannot be offered without its read) {
-  std::string error;
-  try {
-    testing::durable_cluster<tower> x{{.nodes = 1}, durable_options{}.offer<tower, climb>()};
-  } catch (const std::exception& e) {
-    error = e.what();
-  }
-  CAF_CHECK(error.find("wait for reach, which is not: offer") != error.npos);
 }
 
 CAF_TEST_FIXTURE_SCOPE(cluster_waits, towers)
@@ -189,13 +191,10 @@ CAF_TEST(a workflow that times out is applied once and its key attaches again) {
   CAF_CHECK(must(end_of(again)) == 2 && must(end_of(start(climb{2}, 0s, key))) == 2);
 }
 
-CAF_TEST(after the commit only a rejection is not reported as accepted) {
+CAF_TEST(after the commit only a result is not reported as accepted) {
   auto open = start(climb{9});
   raise(-2);
-  CAF_CHECK(code_of(end_of(open)) == status::rejected);
-  open = start(climb{9});
-  raise(-2);
-  CAF_CHECK(is_accepted(open, "a bug"));
+  CAF_CHECK(code_of(end_of(open)) == status::workflow_failed);
   raise(2);
   open = (node = 1, start(climb{9}));
   x.stop(1);
@@ -217,11 +216,11 @@ CAF_TEST(a workflow never yields the result of a successor) {
   auto workflow = start(climb{5}, 1h, idempotency_key{"k"}), read = start(reach{5});
   x.call_async<tower>(name, demolish{});
   raise(5);
-  CAF_CHECK(is_accepted(workflow, "destroyed") && must(end_of(read)) == 5);
+  CAF_CHECK(code_of(end_of(workflow)) == status::broken_promise && must(end_of(read)) == 5);
   must(x.call<tower>(name, demolish{}));
   x.run_for(90s); // the record expires, and with it the count of incarnations
   raise(5);
-  CAF_CHECK(is_accepted(start(climb{5}, 1h, idempotency_key{"k"}), "destroyed"));
+  CAF_CHECK(code_of(end_of(start(climb{5}, 1h, idempotency_key{"k"}))) == status::broken_promise);
 }
 
 CAF_TEST(one way messages and operators do not wait) {
@@ -354,6 +353,22 @@ CAF_TEST(many different reads and the writes of a busy actor take turns) {
     CAF_CHECK(run(batch_of(pisa, lift{})).responses.size() == 1 && tower::reads <= 256);
   }
   CAF_CHECK_EQUAL(seen.size(), 1U);
+}
+
+CAF_TEST(a guessed ticket yields no result) {
+  auto accepted = run(batch_of(pisa, climb{2})).responses.at(0);
+  auto rest = must(decode<durable::continuation>(accepted.payload));
+  auto poll = [&](std::uint64_t error) {
+    auto ticket = must(decode<durable::promise_ticket>(rest.read.payload));
+    ticket.token += error;
+    auto batch = batch_of(pisa, climb{});
+    batch.requests.at(0).message.payload = encode(ticket);
+    batch.subscription = {.awaits_promises = true};
+    return run(batch).responses.at(0).code;
+  };
+  CAF_CHECK(poll(0) == status::not_yet);
+  run(batch_of(pisa, lift{}));
+  CAF_CHECK(poll(0) == status::success && poll(1) == status::result_lost);
 }
 
 CAF_TEST(a client bounds its waits and reclaims cancelled ones) {

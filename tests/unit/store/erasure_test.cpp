@@ -102,12 +102,10 @@ KOMMANDER_FIELDS(refer, text)
 struct apply_for_card {};
 KOMMANDER_FIELDS(apply_for_card)
 
-struct await_address {};
-KOMMANDER_FIELDS(await_address)
-
 struct customer {
   std::string address;
   table<std::int64_t, std::string> notes;
+  promise<std::string> card;
 
   std::string on(const enroll& x) {
     for (std::int64_t i = 0; i < 1500; ++i) // more than one write set removes
@@ -117,24 +115,20 @@ struct customer {
 
   std::string on(const forget& x, context& here) {
     x.destroys ? here.destroy() : notes.clear();
+    card.deliver(address.empty() ? "gone" : address);
     return std::exchange(address, "gone"); // stays in the receipt
   }
 
-  std::string on(const await_address&) const {
-    if (address.empty())
-      throw not_yet{};
-    return address;
-  }
-
   auto on(const apply_for_card&, context& here) {
-    return here.wait_for(await_address{});
+    card = here.make_promise<std::string>();
+    return card;
   }
 
   /// Leaves a dead letter.
   void on(const refer& x, context& here);
 };
-KOMMANDER_FIELDS(customer, address, notes)
-KOMMANDER_DURABLE(customer, enroll, forget, refer, apply_for_card, await_address)
+KOMMANDER_FIELDS(customer, address, notes, card)
+KOMMANDER_DURABLE(customer, enroll, forget, refer, apply_for_card)
 
 void customer::on(const refer& x, context& here) {
   if (here.sender())
@@ -398,11 +392,14 @@ CAF_TEST(a dead letter that disappears during an erasure still fails it) {
 CAF_TEST(a busy actor loses the contents of its history and keys but a workflow keeps its result) {
   customer_cluster x{durable_options{}.keep_history<customer>(1000)};
   x.call<customer>("ann", enroll{marker}).value();
+  std::ignore = x.call<customer>("ann", apply_for_card{}, {.key = "card", .wait = 0s});
   x.call<customer>("ann", forget{}, {"key"}).value();
+  CAF_CHECK(x.call<customer>("ann", apply_for_card{}, {"card"}).value() == marker);
   auto workflow = x.call<customer>("bob", apply_for_card{}, {.key = "card", .wait = 1s});
   CAF_CHECK(!workflow && workflow.error().code == status::accepted);
   auto error = erase_on(x, 1, 120s);
-  for (const auto* part : {"histories of customer", "keyed responses of customer", "--drop-results"})
+  for (const auto* part :
+       {"histories of customer", "keyed responses of customer", "workflow results of customer", "--drop-results"})
     check_blocker(error, part);
   auto erasure = x.ask<operation_result>(x.node(1), erase_deleted{.drop_results = true});
   for (int i = 0; !erasure->done(); ++i) {
@@ -412,6 +409,7 @@ CAF_TEST(a busy actor loses the contents of its history and keys but a workflow 
   }
   CAF_CHECK_EQUAL(x.await(erasure).reason, "");
   CAF_CHECK_EQUAL(x.files_with_marker(), "");
+  CAF_CHECK(x.call<customer>("ann", apply_for_card{}, {"card"}).error().code == status::result_lost);
   x.call<customer>("bob", forget{}).value();
   CAF_CHECK(x.call<customer>("bob", apply_for_card{}, {"card"}).value() == "gone");
   x.check_replicas();

@@ -1,0 +1,32 @@
+// Keeps a handler from taking one ending of a call for another. An unchecked success fails too, so that the first test
+// finds the mistake, rather than the first failure in production.
+#include "kommander/durable.hpp"
+
+namespace kommander::detail {
+
+/// `ok` and `is_rejected` each tell a success from a rejection. Neither tells an unknown outcome from both.
+bool outcome_base::check_for(handler_kind kind) const noexcept {
+  switch (content_.kind) {
+    case handler_kind::completed: is_checked_ = true; break;
+    case handler_kind::rejected: is_checked_ |= kind != handler_kind::unknown; break;
+    default: is_checked_ |= kind == handler_kind::unknown;
+  }
+  return content_.kind == kind;
+}
+
+void outcome_base::require_success() const {
+  if (!check_for(handler_kind::completed))
+    throw std::logic_error{"it has used the value of a call that has failed; check the outcome with ok() first"};
+}
+
+void outcome_base::require_checked(const outcome_base& x) {
+  if (x.is_checked_)
+    return;
+  if (x.content_.kind == handler_kind::unknown)
+    throw std::logic_error{"the call may have taken effect, but the handler has not checked for that; call "
+                           "is_unknown(), deliver the outcome to a pending promise, or call ignore()"};
+  throw std::logic_error{"it has not checked whether the call has failed; call ok() or is_rejected(), deliver the "
+                         "outcome to a pending promise, or call ignore()"};
+}
+
+} // namespace kommander::detail

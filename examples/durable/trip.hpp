@@ -1,0 +1,101 @@
+/// A saga: a trip books a flight and a hotel, and charges a card. If a step fails, it undoes the earlier ones.
+#pragma once
+
+#include <kommander/durable.hpp>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace example::travel {
+
+using kommander::context;
+using kommander::outcome_of;
+
+/// Responds with the receipt of the payment.
+struct book {
+  std::string flight;
+  std::string hotel;
+  std::string card;
+};
+KOMMANDER_FIELDS(book, flight, hotel, card)
+
+/// An effect, which returns the price in cents.
+struct book_flight {
+  std::string flight;
+};
+KOMMANDER_FIELDS(book_flight, flight)
+
+/// An effect, which returns the price in cents.
+struct book_hotel {
+  std::string hotel;
+};
+KOMMANDER_FIELDS(book_hotel, hotel)
+
+/// An effect, which returns the receipt.
+struct charge {
+  std::string card;
+  std::uint64_t cents = 0;
+};
+KOMMANDER_FIELDS(charge, card, cents)
+
+/// The effect that undoes a step. The service must also decline a call with this id that has yet to reach it.
+struct undo {
+  std::string service;
+  std::string call_id;
+};
+KOMMANDER_FIELDS(undo, service, call_id)
+
+struct trip {
+  book wanted;
+  std::uint64_t cents = 0;
+  std::vector<undo> compensations;
+  kommander::promise<std::string> receipt;
+
+  auto on(const book& request, context& here) {
+    if (receipt.pending())
+      throw kommander::rejection{"the trip is being booked"};
+    wanted = request;
+    here.emit(book_flight{wanted.flight});
+    receipt = here.make_promise<std::string>();
+    return receipt;
+  }
+
+  void on(const outcome_of<book_flight, std::uint64_t>& result, context& here) {
+    if (!finish_step("airline", result, here))
+      return;
+    cents += result.value();
+    here.emit(book_hotel{wanted.hotel});
+  }
+
+  void on(const outcome_of<book_hotel, std::uint64_t>& result, context& here) {
+    if (!finish_step("hotel", result, here))
+      return;
+    cents += result.value();
+    here.emit(charge{wanted.card, cents});
+  }
+
+  void on(const outcome_of<charge, std::string>& result, context& here) {
+    if (!finish_step("bank", result, here))
+      return;
+    receipt.deliver(result.value());
+    here.destroy();
+  }
+
+  /// Returns true if the step has succeeded. Otherwise ends the trip.
+  bool finish_step(const char* service, const auto& result, context& here) {
+    if (result.ok() || result.is_unknown()) // an unknown call may have taken effect
+      compensations.push_back({service, result.id()});
+    if (result.ok())
+      return true;
+    for (const auto& each : compensations)
+      here.emit(each); // retried until it succeeds, also after destroy
+    receipt.reject(result.reason());
+    here.destroy();
+    return false;
+  }
+};
+KOMMANDER_FIELDS(trip, wanted, cents, compensations, receipt)
+KOMMANDER_DURABLE(trip, book)
+
+} // namespace example::travel
