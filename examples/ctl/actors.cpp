@@ -210,6 +210,10 @@ void resolve_problems(const options& opts, bool deletes) {
     else
       std::cout << (deletes ? "Deleted " : "Started a retry of ") << id << std::endl;
   }
+  if (deletes && !opts.json)
+    std::cerr
+      << "A workflow that needs a deleted outcome or timer keeps waiting. To end it: kommanderctl actor send, or "
+         "actor destroy\n";
   if (!deletes && !opts.json)
     std::cerr << "A retry can still fail. To check: kommanderctl actor problems\n";
 }

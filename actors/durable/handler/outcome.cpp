@@ -26,7 +26,7 @@ void outcome_base::require_checked(const outcome_base& x) {
     throw std::logic_error{"the call may have taken effect, but the handler has not checked for that; call "
                            "is_unknown(), deliver the outcome to a pending promise, or call ignore()"};
   throw std::logic_error{"it has not checked whether the call has failed; call ok() or is_rejected(), deliver the "
-                         "outcome to a pending promise, or call ignore()"};
+                         "outcome to a promise that is still pending, or call ignore()"};
 }
 
 } // namespace kommander::detail

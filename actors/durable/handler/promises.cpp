@@ -77,8 +77,8 @@ void handler_invoker::find_broken_promises() {
 
 actor_response handler_invoker::respond_with_promise(const detail::durable_handler& handler, const bytes& returned) {
   if (!handler.returns_promise)
-    throw std::logic_error{"it has made a promise, but does not return it; only the handler of a message can, and the "
-                           "promise is then its response"};
+    throw std::logic_error{"it has made a promise, but does not return it; make the promise in the handler of the "
+                           "request, and change that one's return type to the promise"};
   auto number = decode<std::uint64_t>(returned).value();
   if (early_response_ && (number == 0 || number == new_promise_))
     return *early_response_;
@@ -199,11 +199,14 @@ actor_response actor_batch::find_blocker(millis since) const {
   auto letters_end = rows_.name(row_kind::dead_letter, encode_number(UINT64_MAX));
   rows_.scan(first_letter, letters_end, [&](const std::string& name, const bytes& value) {
     auto dead = decode_row<dead_letter>(name, value);
+    if (dead.outcome && dead.incarnation != record_.incarnation)
+      return ++seen < blocker_rows_max;
     blocker = "the dead letter " + describe_input(dead.message.type, dead.outcome.value_or(call_outcome{}).kind);
     was_wanted = has_outcome_handler(dead.message);
     return !was_wanted && ++seen < blocker_rows_max;
   });
   if (blocker.empty()) {
+    seen = 0;
     auto timers = [this](std::uint64_t incarnation) { return rows_.name(row_kind::timer, encode_number(incarnation)); };
     rows_.scan(timers(record_.incarnation), timers(record_.incarnation + 1),
                [&](const std::string& name, const bytes& value) {
@@ -218,7 +221,7 @@ actor_response actor_batch::find_blocker(millis since) const {
   return {is_blocked ? status::handler_failed : status::not_yet,
           bytes{fmt::format("the workflow of {} {} blocked by {}, which an operator must resolve (kommanderctl actor "
                             "problems)",
-                            describe_actor(rows_.actor()), is_blocked ? "is" : "may be", blocker)}};
+                            describe_actor(rows_.actor()), is_blocked ? "is probably" : "may be", blocker)}};
 }
 
 } // namespace kommander::durable

@@ -21,6 +21,10 @@ std::string purged_content(detail::shape_source type, const bytes& payload) {
   return json && json->size() <= purged_content_bytes_max ? *json : "";
 }
 
+bool is_purge(repair_kind kind) {
+  return kind == repair_kind::purge || kind == repair_kind::purge_effects || kind == repair_kind::purge_timers;
+}
+
 std::optional<failure> check_purge_limit(std::uint64_t limit) {
   if (limit >= 1 && limit <= inspection_page_max)
     return std::nullopt;
@@ -85,6 +89,9 @@ failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
   if (input.kind == repair_kind::resume && record_.version == 0)
     return failure{status::not_found,
                    describe_actor(input.actor) + " has neither a state nor a suspension; check its name"};
+  if (is_purge(input.kind) && record_.version == 0) // or a mistyped name would succeed, and let the wrong work run
+    return failure{status::not_found,
+                   describe_actor(input.actor) + " has neither a state nor any work; check its name"};
   switch (input.kind) {
     case repair_kind::suspend: return suspend({input.actor, {}, now(), operator_reason(input.reason)}), repair_result{};
     case repair_kind::resume: return resume(), repair_result{};

@@ -184,6 +184,7 @@ std::optional<open_wait> find_oldest_wait(const host_context& context, row_kind 
   std::optional<row_storage::deadline_cursor> next{{wait_index_key(kind, type, {})}};
   for (int i = 0; i < audit_pages_max && next && next->deadline < end; ++i) {
     auto page = read_page(context, due_queue::waits, *next, next->deadline + millis{1}); // only the very next rows
+    std::ranges::sort(page.rows, {}, [](const row& each) { return message_number(each.name); });
     for (const auto& each : page.rows)
       if (auto parts = parse_name(each.name); parts && parts->actor.type == type)
         return describe_wait(*parts, each);

@@ -128,10 +128,11 @@ due_queue queue_of(std::string_view name) {
 }
 
 millis wait_index_key(row_kind kind, std::string_view type, millis since) {
-  constexpr std::uint64_t ranges = 1024, range_size = hlc_timestamp::milliseconds_max + 1;
-  static_assert(millis{ranges * range_size} <= steady_time_max);
+  constexpr std::uint64_t ranges = 1 << 19, time_unit = 1024;
+  constexpr std::uint64_t range_size = (hlc_timestamp::milliseconds_max + 1) / time_unit;
+  static_assert(millis{ranges * range_size} <= steady_time_max / 2, "the store clamps later deadlines");
   auto range = hash64(type) % (ranges / 2) * 2 + (kind == row_kind::promise ? 1 : 0);
-  return millis{static_cast<millis::rep>(range * range_size)} + since;
+  return millis{static_cast<millis::rep>(range * range_size + static_cast<std::uint64_t>(since.count()) / time_unit)};
 }
 
 std::string group_of(std::string_view name, bool listed) {

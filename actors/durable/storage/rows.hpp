@@ -59,8 +59,8 @@ inline constexpr std::array due_queues{due_queue::timers, due_queue::effects,   
 
 due_queue queue_of(std::string_view name);
 
-/// Returns the "deadline" of an ask or promise row. It sorts the rows of one kind and actor type by their age, so that the
-/// oldest is found with one seek. A few types may share a range of keys.
+/// Returns the "deadline" of an ask or promise row. It sorts the rows of one kind and actor type by their age, to about a
+/// second, so that the oldest is found with one seek. Rarely, two types share a range of keys.
 millis wait_index_key(row_kind kind, std::string_view type, millis since);
 
 /// Sender and receiver.

@@ -450,7 +450,8 @@ template <class T, class Outcome>
 void report_outcome(std::type_identity<Outcome>) {
   static_assert(handles<T, Outcome>,
                 "the handler of an outcome is public and takes a const reference, and then optionally the context: "
-                "on(const kommander::outcome_of<Message, Value>&, kommander::context&)");
+                "on(const kommander::outcome_of<Message, Value>&, kommander::context&). One in a base class "
+                "needs `using base::on;`");
   static_assert(!handles_without_context<T, Outcome> || !handles_with_context<T, Outcome>,
                 "this outcome has a handler with a context and one without: remove one");
 }

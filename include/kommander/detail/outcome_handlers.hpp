@@ -89,6 +89,11 @@ inline constexpr bool accepts_arguments = requires(T& object) {
   object.on(Arguments{}...);
 };
 
+template <class T, class... Arguments>
+inline constexpr bool is_initialized_by = requires {
+  T{Arguments{}...};
+};
+
 /// The slot of an actor whose `deduction_probe` has been instantiated.
 template <class T>
 using deduction_slot = type_slot<T, -1>;
@@ -100,15 +105,35 @@ struct deduction_probe {
   static_assert(sizeof(fill_slot<deduction_slot<T>, void>) > 0);
 };
 
-/// Only its instantiation matters. With several handlers, the calls are ambiguous. It also tries wrong parameter lists,
-/// so that they can be reported.
-template <class T>
-auto find_outcome_handlers() {
+template <class T, class Part>
+struct base_probe;
+
+/// Records the outcomes in the parameters of `Part`, which is `T` or one of its bases. Only its instantiation matters. With
+/// several handlers, the calls are ambiguous. It also finds handlers that cannot be called, so that they are reported.
+template <class T, class Part>
+auto find_outcome_parameters() {
   using probe = outcome_probe<T>;
   using any = any_argument;
-  [[maybe_unused]] constexpr bool results[] = {accepts_arguments<T, probe>, accepts_arguments<T, probe, any>,
-                                               accepts_arguments<T, any, probe>, accepts_arguments<T, probe, any, any>,
-                                               accepts_arguments<T, any, probe, any>};
+  using base = base_probe<T, Part>;
+  [[maybe_unused]] constexpr bool results[] = {
+    accepts_arguments<Part, probe>,           accepts_arguments<Part, probe, any>,
+    accepts_arguments<Part, any, probe>,      accepts_arguments<Part, probe, any, any>,
+    accepts_arguments<Part, any, probe, any>, is_initialized_by<Part, base>,
+    is_initialized_by<Part, base, base>};
+}
+
+/// Converts to each base of an aggregate, whose handlers the actor's own may hide.
+template <class T, class Part>
+struct base_probe {
+  template <class Base,
+            class = std::enable_if_t<std::is_base_of_v<Base, Part> && !std::is_same_v<std::remove_const_t<Base>, Part>>,
+            class = decltype(find_outcome_parameters<T, Base>())>
+  operator Base() const; // NOLINT: implicit on purpose
+};
+
+template <class T>
+auto find_outcome_handlers() {
+  find_outcome_parameters<T, T>();
   [[maybe_unused]] constexpr bool without_context = requires(T & object, deduction_probe<T> & argument) {
     object.template on<>(argument);
   };

@@ -97,6 +97,15 @@ ACTOR(generic, deposit, void on(const deposit&); template <class M> void on(cons
 ACTOR(deaf, deposit, void on(const deposit& x, context& here) { here.ask<good>("a", x); })   // ask needs on
 ACTOR(promising_read, deposit, promise<int> on(const deposit&) const;) // cannot return a promise
 
+struct payer_base {
+  void on(const outcome_of<deposit, bool>&);
+};
+struct hides_base : payer_base {
+  void on(const deposit&);
+};
+KOMMANDER_FIELDS(hides_base)
+KOMMANDER_DURABLE(hides_base, deposit) // takes a const reference
+
 struct bare_actor {
   void on(const deposit&);
 };

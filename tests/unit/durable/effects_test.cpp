@@ -667,6 +667,8 @@ CAF_TEST(purged effects end as unknown in any phase and spare other types) {
   x.wait_until_idle();
   CAF_CHECK_EQUAL(x.started() + x.seen(), "abfa?;c?;b?;");
   CAF_CHECK(says(x.repair({.actor = {"payer", "ann"}, .kind = repair_kind::purge_effects, .after = "z"}), "cursor"));
+  for (auto kind : {repair_kind::purge, repair_kind::purge_effects, repair_kind::purge_timers})
+    CAF_CHECK(says(x.repair({{"payer", "anne"}, kind}), "check its name"));
   for (auto kind : {repair_kind::purge_effects, repair_kind::purge_timers})
     CAF_CHECK(says(x.repair({.actor = {"payer", "ann"}, .kind = kind, .message = "bil"}), "knows no"));
 }

@@ -3,6 +3,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <future>
+
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/permissions.hpp"
 #include "kommander/kommander.hpp"
@@ -23,17 +25,26 @@ struct peek {};
 struct mint {};
 struct audit_sum {};
 struct bounce {};
+struct await_add {};
 KOMMANDER_FIELDS(add)
 KOMMANDER_FIELDS(peek)
 KOMMANDER_FIELDS(mint)
 KOMMANDER_FIELDS(audit_sum)
 KOMMANDER_FIELDS(bounce)
+KOMMANDER_FIELDS(await_add)
 
 struct vault {
   std::int64_t sum = 0;
+  promise<std::int64_t> next_sum = {};
 
   std::int64_t on(const add&) {
-    return ++sum;
+    next_sum.deliver(++sum);
+    return sum;
+  }
+
+  auto on(const await_add&, context& here) {
+    next_sum = here.make_promise<std::int64_t>();
+    return next_sum;
   }
 
   std::int64_t on(const peek&) const {
@@ -51,8 +62,8 @@ struct vault {
   /// Leaves a dead letter.
   void on(const bounce&, context& here);
 };
-KOMMANDER_FIELDS(vault, sum)
-KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce)
+KOMMANDER_FIELDS(vault, sum, next_sum)
+KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce, await_add)
 
 void vault::on(const bounce&, context& here) {
   if (here.sender())
@@ -91,7 +102,7 @@ struct guarded_vaults {
     config.client_port = test::next_port();
     config.data_dir = disk / "data";
     config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
-    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek>()).value();
+    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek, await_add>()).value();
     audit = audit_trail_of(&system, bank->node().id());
     CAF_REQUIRE(call(bank->actor<vault>("ann"), add{}).ok());
   }
@@ -299,6 +310,22 @@ CAF_TEST(findings name actors only to those who may inspect them all) {
       for (const auto* detail : {"secret", "bounced"})
         CAF_CHECK_EQUAL(test::contains(text, detail), sees_details);
   }
+}
+
+CAF_TEST(a writer awaits a workflow and only an unlimited inspector learns its name) {
+  auto writer = client_of("write"), support = client_of("support");
+  auto result = std::async(std::launch::async, [&] { return call(writer.actor<vault>("ann"), await_add{}); });
+  auto counts_for = [](const durable_inspector& inspector) {
+    return call(inspector, count_actors{}).value().types.at(0);
+  };
+  CAF_CHECK(test::eventually([&] { return counts_for(support.inspector()).oldest_promise.has_value(); }));
+  auto limited = client_of("eu");
+  auto monitor = durable::spawn_inspector(caf::actor_cast<feed_source>(bank->node()), 60s,
+                                          caller{"prometheus", "", access_level::monitor});
+  for (const auto& inspector : {writer.inspector(), limited.inspector(), monitor})
+    CAF_CHECK(counts_for(inspector).promises == 1 && !counts_for(inspector).oldest_promise);
+  CAF_CHECK(call(writer.actor<vault>("ann"), add{}).ok());
+  CAF_CHECK_EQUAL(result.get().value(), 2);
 }
 
 CAF_TEST(the inspector of an HTTP request hides why a type is suspended as findings do) {

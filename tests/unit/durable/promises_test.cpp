@@ -328,8 +328,8 @@ CAF_TEST(a caller is told of the dead letter or failed timer that blocks its wor
   next_outcome = [](desk&, const auto&) { throw std::runtime_error{"a secret"}; };
   run([](desk&, context& here) { here.emit(job{}); });
   for (const auto& result : {x.await(open), retry(1, "key")})
-    CAF_CHECK(code_of(result) == status::accepted && says(result, "is blocked by the dead letter completed<job>")
-              && !says(result, "secret"));
+    CAF_CHECK(code_of(result) == status::accepted
+              && says(result, "is probably blocked by the dead letter completed<job>") && !says(result, "secret"));
   next_outcome = [](desk& self, const auto& result) { self.open.at(1).deliver(result); };
   must(x.retry(x.problems().at(0)));
   CAF_CHECK_EQUAL(must(retry(1, "key")), "done");
@@ -338,6 +338,15 @@ CAF_TEST(a caller is told of the dead letter or failed timer that blocks its wor
   run([](desk&, context& here) { here.send_after("timer", 3s, act{}); });
   next_action = [](desk&, context&) { throw std::runtime_error{"a bug"}; };
   CAF_CHECK(says(x.await(timed), "may be blocked by the failed timer act"));
+}
+
+CAF_TEST(the dead letter of a predecessor blocks no workflow) {
+  x.script<job, std::string>().complete("late", 3s);
+  run([](desk&, context& here) { here.emit(job{}); });
+  run([](desk&, context& here) { here.destroy(); });
+  auto open = begin(1);
+  x.run_for(5s);
+  CAF_CHECK(x.problems().size() == 1 && !open->done());
 }
 
 CAF_TEST(workflows that wait for each other show in the counts and metrics) {
@@ -365,6 +374,23 @@ CAF_TEST(workflows that wait for each other show in the counts and metrics) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+/// The name of a type selects its range of the index.
+CAF_TEST(the oldest promise is found whatever the name of its type) {
+  testing::durable_release code{.types = {}, .options = desk_options()};
+  for (int i = 0; i < 32; ++i) {
+    code.types.push_back(detail::describe_all<desk>().at(0));
+    code.types.back().name = "desk" + std::to_string(i);
+  }
+  testing::basic_durable_cluster x{code, {.nodes = 1}};
+  for (const auto* name : {"older", "newer"}) {
+    for (const auto& type : code.types)
+      x.call_packed({type.name, name}, detail::pack(start{}), {.wait = 0s}, [](const auto&) {});
+    x.run_for(5s);
+  }
+  for (const auto& each : x.await(x.ask<actor_counts>(x.client().inspector(), count_actors{})).types)
+    CAF_CHECK(each.promises == 2 && each.oldest_promise && each.oldest_promise->actor == "older");
+}
 
 // -- without a cluster ------------------------------------------------------------------------------------------------
 

@@ -186,6 +186,16 @@ private:
       send(next, wait);
   }
 
+  /// A count can fail, because the timeout is short.
+  bool is_idle() {
+    auto open = ask<actor_counts>(client().inspector(), count_actors{});
+    wait_until([&] { return open->done(); }, "the inspector responds");
+    auto has_no_work = [](const type_counts& each) {
+      return each.timers + each.outbox + each.asks + each.promises == 0;
+    };
+    return open->value && std::ranges::all_of(open->value->types, has_no_work);
+  }
+
   /// Most waits have no timeout that could hide a lost wakeup.
   void await_end() {
     auto has_ended = [](const workflow& each) {
@@ -196,9 +206,7 @@ private:
     for (auto quiet = 0; quiet < 2; run_for(quiet == 0 ? 500ms : 50ms)) { // a count is not a snapshot
       if (now() > limit)
         expect(false, "a workflow or a wait does not end, with the rows " + rows_text());
-      auto rest = counts();
-      auto is_idle = rest.timers + rest.outbox + rest.asks + rest.promises == 0;
-      quiet = is_idle && std::ranges::all_of(workflows_, has_ended) ? quiet + 1 : 0;
+      quiet = is_idle() && std::ranges::all_of(workflows_, has_ended) ? quiet + 1 : 0;
     }
   }
 
