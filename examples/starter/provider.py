@@ -9,7 +9,7 @@ class Provider(BaseHTTPRequestHandler):
     def do_POST(self):
         form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         if form.get("card") == "expired":
-            status, body = 402, "declined"
+            status, body = 402, "the card was declined"
         else:
             status, body = 200, receipts.setdefault(form["id"], f"receipt-{len(receipts) + 1}")
         self.send_response(status)

@@ -57,8 +57,8 @@ std::string without_indentation(const std::string& text) {
 void check_code(const std::string& chapter) {
   auto page = read_file(guide + chapter + ".md");
   auto files = fs::exists(guide + chapter + ".cpp") ? read_file(guide + chapter + ".cpp") : "";
-  for (const auto* name :
-       {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp", "../durable/shop.cpp"})
+  for (const auto* name : {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp",
+                           "../durable/trip.hpp", "../durable/shop.cpp"})
     files += read_file(guide + name);
   files = without_indentation(files);
   auto blocks = blocks_in(page, "cpp");
