@@ -33,7 +33,8 @@ public:
   std::set<std::pair<durable_id, std::string>> full_effect_queues; ///< By actor and effect type.
   std::vector<incident> suspended;                                 ///< The first few suspended actors.
   std::map<wait_group, open_wait> oldest_waits;
-  millis time = {}; ///< Of the audit, in log time.
+  std::map<std::string, std::uint64_t> due_timers; ///< By actor type.
+  millis time = {};                                ///< Of the audit, in log time.
 
 private:
   /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.

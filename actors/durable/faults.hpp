@@ -22,6 +22,7 @@ enum class fault_kind : char {
   blocked_timers,      ///< Actor type.
   newer_states,
   outdated_release,
+  paused_cluster,
 };
 
 inline std::uint64_t fault_id(fault_kind kind, const std::string& first = {}, const std::string& second = {}) {
@@ -33,7 +34,9 @@ inline std::vector<std::uint64_t> causes_of_blocking(const durable_id& receiver,
   return {fault_id(fault_kind::suspended_actor, receiver.type, receiver.name),
           fault_id(fault_kind::suspended_type, receiver.type),
           fault_id(fault_kind::suspended_handler, receiver.type, message),
-          fault_id(fault_kind::unnamed_suspensions, receiver.type), fault_id(fault_kind::outdated_release)};
+          fault_id(fault_kind::unnamed_suspensions, receiver.type),
+          fault_id(fault_kind::outdated_release),
+          fault_id(fault_kind::paused_cluster)};
 }
 
 } // namespace kommander::durable

@@ -4,6 +4,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/restore_pause.hpp"
 #include "actors/common/shared_value.hpp"
 #include "actors/durable/admin/http_routes.hpp"
 #include "actors/durable/admin/inspection.hpp"
@@ -22,6 +23,8 @@ namespace kommander {
 namespace durable {
 
 namespace {
+
+static_assert(std::string_view{catalog_key} == durable_schema_key);
 
 /// A commit batch must fit the largest state and the largest handler output, plus their receipts.
 constexpr std::size_t commit_payload_bytes = std::size_t{4} << 20;
@@ -137,6 +140,8 @@ std::string audit_metadata(const worker_request& request) {
   auto task = request.name == host_name ? parse_metadata_task(request.payload) : std::nullopt;
   if (!task || !task->update)
     return {};
+  if (task->key == restore_pause_key && task->update->content.empty())
+    return "resume the cluster after its restore";
   auto next = type_suspensions::parse(task->update->content);
   if (task->key != type_suspensions_key || !next)
     return "change the cluster metadata " + task->key;

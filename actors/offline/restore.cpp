@@ -10,12 +10,14 @@
 
 #include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/restore_pause.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/offline/backup_directory.hpp"
 #include "actors/offline/backup_files.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/restored_part.hpp"
+#include "kommander/encoding.hpp"
 
 namespace kommander {
 
@@ -116,9 +118,9 @@ private:
   std::size_t pending_bytes_ = 0;
 };
 
-/// `end`: a final entry for partition 0.
+/// `end`: the final entries of partition 0.
 failure_or<done> restore_partition(wal& log, const std::string& directory, const backup_partition& from, raft_id self,
-                                   const std::optional<map_command>& end) {
+                                   const std::vector<map_command>& end) {
   partition_restorer to{log, from.partition, self};
   auto state = state_file::open(state_file_of(directory, from.partition));
   if (!state)
@@ -157,8 +159,8 @@ failure_or<done> restore_partition(wal& log, const std::string& directory, const
     return read;
   if (last != from.last)
     return backup_changed_error(from.partition);
-  if (end)
-    if (auto added = to.add({{}, {}, {}, entry_kind::control, {}, encode(*end)}); !added)
+  for (const auto& command : end)
+    if (auto added = to.add({{}, {}, {}, entry_kind::control, {}, encode(command)}); !added)
       return added;
   return to.flush();
 }
@@ -187,6 +189,15 @@ failure_or<done> check_empty(wal& log) {
   if (!owner->empty() || system->last || system->state.current_term)
     return invalid_argument("the log is not empty: a restore needs a new one, and never replaces data");
   return done{};
+}
+
+/// Unset unless the cluster has durable actors.
+std::optional<map_set_metadata> pause_command(const backup_report& report, const partition_map& map) {
+  if (!map.metadata.contains(durable_schema_key))
+    return std::nullopt;
+  auto earlier = map.metadata.find(restore_pause_key);
+  auto version = earlier != map.metadata.end() ? earlier->second.version : 0;
+  return map_set_metadata{restore_pause_key, {version, kommander::encode<std::uint64_t>(report.milliseconds)}};
 }
 
 failure_or<backup_report> restore_all(const wal_factory& factory, const restore_request& request) {
@@ -218,10 +229,17 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
   if (std::ranges::all_of(report.partitions, replaces))
     if (auto written = add_former_cluster(**log, content->map.map().cluster); !written)
       return written.error();
-  if (auto bootstrapped = content->map.apply(log_index{}, bootstrap); bootstrapped.code != status::success)
-    return failure{bootstrapped.code, std::move(bootstrapped.reason)};
+  std::vector<map_command> commands;
+  if (auto pause = pause_command(report, content->map.map())) {
+    commands.emplace_back(*std::move(pause)); // first, so that each map of the new cluster has it
+    report.warnings.emplace_back("The durable actors stay paused until you run: kommanderctl backup resume");
+  }
+  commands.emplace_back(bootstrap);
+  for (const auto& each : commands)
+    if (auto applied = content->map.apply(log_index{}, each); applied.code != status::success)
+      return failure{applied.code, std::move(applied.reason)};
   for (const auto& partition : report.partitions) {
-    auto end = partition.partition ? std::nullopt : std::optional<map_command>{bootstrap};
+    auto end = partition.partition ? std::vector<map_command>{} : commands;
     if (auto restored = restore_partition(**log, request.directory, partition, *self, end); !restored)
       return restored.error();
   }

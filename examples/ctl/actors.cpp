@@ -413,6 +413,35 @@ void show_actor_types(const options& opts) {
                      tone::warning);
 }
 
+void resume_cluster(const options& opts) {
+  actor_api_client api{opts};
+  const auto counts = actor_json::parse(api.request("counting the actors", "GET", "/v1/actors"));
+  auto backup_time = counts.value("paused_backup_time_ms", actor_json{});
+  if (backup_time.is_null())
+    return opts.json ? screen{}.write_json({{"resumed", false}}) : screen{}.write("The cluster is not paused.");
+  table due{{{"TYPE", "type"},
+             {"MESSAGES", "outbox", true},
+             {"EFFECTS", "effects", true},
+             {"DUE TIMERS", "due_timers", true},
+             {"ALL TIMERS", "timers", true}}};
+  for (const auto& type : counts.at("types")) {
+    auto count = [&](const char* field) { return type.value(field, std::uint64_t{0}); };
+    due.rows.push_back(
+      {one_line(type.at("type")), count("outbox"), count("effects"), count("due_timers"), count("timers")});
+  }
+  if (!opts.json) {
+    screen{}.write("The cluster has the backup of " + format_time(backup_time.get<std::uint64_t>())
+                   + ", with this open work:");
+    screen{}.write(due);
+  }
+  confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done since the backup.");
+  api.request("the resumption", "POST", "/v1/actor-repairs/resume_cluster");
+  if (opts.json)
+    screen{}.write_json({{"resumed", true}, {"types", due.json()}});
+  else
+    screen{}.write("Resumed the cluster.");
+}
+
 void list_actor_names(const options& opts) {
   const auto& args = opts.actors;
   actor_api_client{opts}.read_pages(

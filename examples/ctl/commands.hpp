@@ -79,6 +79,7 @@ void remove_credential(const options& opts);
 // Backups: backup.cpp
 void create_backup(const options& opts);
 void restore(const options& opts);
+void resume_cluster(const options& opts);
 void verify_backup(const options& opts);
 void compare_cluster(const options& opts);
 

@@ -583,18 +583,28 @@ private:
     }
   }
 
+  /// The file system would take a URL for a relative path, and a backup would succeed on the local disk.
+  static std::string reject_url(const std::string& path) {
+    if (path.find("://") == std::string::npos)
+      return {};
+    return path
+           + " is a URL, but must be a local directory. Copy backups to and from other storage with a tool such as "
+             "rclone";
+  }
+
   void declare_backup() {
     auto& backup = add_object(object_group, "backup", "Back up all data, and restore it into a new cluster");
     add(backup, "create", "Write the state of all partitions to a new directory", create_backup,
         access_level::administer)
       .add_option("DIR", out_.directory, "Directory for the backup")
-      ->required();
+      ->required()
+      ->check(reject_url);
     auto& check_command =
       add(backup, "check", "Check that a backup is complete and undamaged", verify_backup, access_level::none);
     auto& creation =
       add(backup, "restore", "Write the first log of a new cluster from a backup", restore, access_level::none);
     for (auto* command : {&check_command, &creation})
-      command->add_option("DIR", out_.directory, "Directory of the backup")->required();
+      command->add_option("DIR", out_.directory, "Directory of the backup")->required()->check(reject_url);
     creation
       .add_option_function<std::string>(
         "NODE", [&raw = raw_](const std::string& text) { raw.members = {text}; },
@@ -602,6 +612,8 @@ private:
       ->required();
     add_directory(creation, "--data-dir", out_.data_dir, "New data directory of this node");
     add_adapter(creation, "--wal-adapter", out_.wal_adapter);
+    add(backup, "resume", "Show the open work of restored durable actors, and let it run", resume_cluster,
+        access_level::administer);
   }
 
   void declare_disk() {

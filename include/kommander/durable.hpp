@@ -603,6 +603,8 @@ enum class repair_kind : std::uint8_t {
   /// Discards pending effects. They start no further attempt, and end as unknown if the actor awaits their outcome.
   purge_effects,
   purge_timers, ///< Cancels timers.
+  /// Ends the pause after a restore (examples/server/handbook/backup.md), and does nothing otherwise. It ignores `actor`.
+  resume_cluster,
 };
 
 /// Returns the enumerator's name, or "invalid" for an unknown number.
@@ -682,11 +684,15 @@ struct type_counts {
   /// The oldest of those asks, as of a few seconds ago. Unset without one, or without the grant `inspect` for all actors.
   std::optional<open_wait> oldest_ask = {};
   std::optional<open_wait> oldest_promise = {}; ///< Likewise, the oldest of those promises.
+  /// Timers that were due a few seconds ago, and had not fired. Counting stops at about 100,000 per partition.
+  std::uint64_t due_timers = 0;
 };
 
 /// Response to `count_actors`.
 struct actor_counts {
   std::vector<type_counts> types; ///< Every type that some leader knows or stores, sorted.
+  /// Set while the cluster is paused after a restore: the time of its backup, since 1970.
+  std::optional<std::chrono::milliseconds> paused_backup_time = {};
 };
 
 // For `call` and `ask`; see kommander/call.hpp.

@@ -47,6 +47,8 @@ CAF_TEST(a backup taken under load restores into a cluster of another size) {
     user.await_progress(100);
     CAF_CHECK_EQUAL(user.verdict(), "");
     CAF_CHECK(ctl(servers, {"backup", "create", directory}).says("is not empty"));
+    for (const auto* command : {"create", "check"})
+      CAF_CHECK(ctl(servers, {"backup", command, "s3://bucket/night"}).says("is a URL"));
     CAF_CHECK(ctl(servers, {"backup", "check", directory}).says("is complete"));
     CAF_CHECK(ctl(servers, {"check"}).says("was not compared")); // the ledger exports nothing
 

@@ -193,6 +193,7 @@ typed_json json_of_counts(const type_counts& x) {
                       {"outbox", json_number(x.outbox)},
                       {"waiting_messages", json_number(x.waiting_messages)},
                       {"timers", json_number(x.timers)},
+                      {"due_timers", json_number(x.due_timers)},
                       {"waiting_timers", json_number(x.waiting_timers)},
                       {"effects", json_number(x.effects)},
                       {"failing_effects", json_number(x.failing_effects)},
@@ -241,7 +242,9 @@ typed_json json_of_problem(const actor_problem& x) {
 }
 
 typed_json response_body(const http_request&, const actor_counts& found) {
-  return json_object({{"types", json_array(found.types, json_of_counts)}});
+  auto backup_time = found.paused_backup_time ? std::to_string(found.paused_backup_time->count()) : "null";
+  return json_object({{"paused_backup_time_ms", raw_json(backup_time, R"({"type":"integer","nullable":true})")},
+                      {"types", json_array(found.types, json_of_counts)}});
 }
 
 typed_json response_body(const http_request& request, const actor_page& found) {
@@ -646,6 +649,10 @@ public:
   }
 
   void add_repair_routes() {
+    add_inspector_route(
+      "resumeCluster", "POST", "/v1/actor-repairs/resume_cluster", access_level::administer,
+      "Ends the pause after a restore, so that requests, timers, messages and effects run",
+      [](const route_call&) { return repair_actor{.actor = {}, .kind = repair_kind::resume_cluster}; });
     for (const auto& repair : repair_routes()) {
       auto parameters = openapi::array();
       for (const auto& [name, description] : repair.parameters)

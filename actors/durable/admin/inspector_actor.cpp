@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "actors/common/redaction.hpp"
+#include "actors/common/restore_pause.hpp"
 #include "actors/durable/admin/scans.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/host_calls.hpp"
@@ -217,6 +218,8 @@ private:
   }
 
   void serve(const repair_actor& message, deadline end, result_callback<repair_result> finish) {
+    if (message.kind == repair_kind::resume_cluster)
+      return resume_cluster(end, std::move(finish));
     if (auto error = check_name("the name of a type", message.actor.type))
       return finish(*error);
     if (message.reason.size() > application_report::text_bytes_max)
@@ -323,6 +326,31 @@ private:
     };
     update_metadata(caf::actor_cast<feed_source>(query_target_), type_suspensions_key, change, time_until(state->end),
                     on_done);
+  }
+
+  // -- resuming the cluster -------------------------------------------------------------------------------------------
+
+  void resume_cluster(deadline end, result_callback<repair_result> finish) {
+    auto on_done = [this, end, finish, handle = caf::actor_cast<inspector_actor>(this)](failure_or<bytes> stored) {
+      caf::anon_send(handle, local_task{[this, end, finish, stored] {
+                       if (!stored)
+                         return finish(stored.error());
+                       await_resumed_leaders(end, finish);
+                     }});
+    };
+    auto clear = [](const bytes&) -> failure_or<bytes> { return bytes{}; };
+    update_metadata(caf::actor_cast<feed_source>(query_target_), restore_pause_key, clear, time_until(end), on_done);
+  }
+
+  void await_resumed_leaders(deadline end, result_callback<repair_result> finish) {
+    scan_all<count_scan>(end, [this, end, finish](failure_or<const count_scan*> found) {
+      if (found && !(*found)->counts().paused_backup_time)
+        return finish(repair_result{});
+      if (clock().now() >= end)
+        return finish(failure{status::pending,
+                              "the change is committed, but not all leaders have confirmed it: retry the request"});
+      delayed_send(this, leader_poll_interval, local_task{[this, end, finish] { await_resumed_leaders(end, finish); }});
+    });
   }
 
   // -- scans ----------------------------------------------------------------------------------------------------------

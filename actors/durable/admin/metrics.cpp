@@ -83,6 +83,8 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
     added.count = number;
     added.faults = std::move(last.faults);
     added.causes = std::move(last.causes);
+    if (kind == problem_kind::waiting_message) // a paused host pushes nothing, and so may know no last error
+      added.causes.push_back(fault_id(fault_kind::paused_cluster));
     if (!last.text.empty()) {
       added.examples = "Last failure: " + last.text;
       added.text += " " + added.examples;
@@ -105,7 +107,7 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
 }
 
 std::vector<std::uint64_t> causes_of_backlog(due_queue queue, const backlog::item& oldest) {
-  std::vector<std::uint64_t> causes{reported_problem::unavailable_partition};
+  std::vector<std::uint64_t> causes{reported_problem::unavailable_partition, fault_id(fault_kind::paused_cluster)};
   if (queue == due_queue::messages) {
     causes.push_back(fault_id(fault_kind::suspended_actor, oldest.target.type, oldest.target.name));
     causes.push_back(fault_id(fault_kind::stopped_receivers, oldest.target.type));
@@ -250,6 +252,13 @@ void add_supervision(const supervisor& supervision, application_report& to) {
                   "Resolve other findings, so that the actor's partition and partition 0 accept entries.", first.actor);
     added.faults = {fault_id(fault_kind::suspended_actor, first.actor.type, first.actor.name),
                     fault_id(fault_kind::handler_incident, first.actor.type, first.handler)};
+  }
+  if (supervision.paused_backup_time()) {
+    auto& added = add_problem(to.problems, finding_code::type_suspended, "Paused after a restore",
+                              "Only reads and repairs work. Timers, messages and effects wait, because they may repeat "
+                              "or undo what has happened since the backup.",
+                              "Check what is due, and repair or purge it. Then: kommanderctl backup resume");
+    added.faults = {fault_id(fault_kind::paused_cluster)};
   }
   add_suspended_types(*supervision.suspended_types(), to.problems);
   add_abandoned_threads(abandoned, supervision.limits.abandoned_threads_max, to);

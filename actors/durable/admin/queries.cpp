@@ -17,8 +17,8 @@ std::string_view to_string(problem_kind x) noexcept {
 }
 
 std::string_view to_string(repair_kind x) noexcept {
-  constexpr std::string_view names[] = {"suspend", "resume", "set",           "send",
-                                        "destroy", "purge",  "purge_effects", "purge_timers"};
+  constexpr std::string_view names[] = {"suspend", "resume",        "set",          "send",          "destroy",
+                                        "purge",   "purge_effects", "purge_timers", "resume_cluster"};
   return static_cast<std::size_t>(x) < std::size(names) ? names[static_cast<std::size_t>(x)] : "invalid";
 }
 
@@ -62,7 +62,11 @@ struct inspection_reader {
       return wrong_partition_error();
     outbox_view outbox{rows, *context.keys};
     count_response found{context.keys->first, context.keys->last, outbox.counts(), type_names(app)};
-    if (auto audited = request.with_names ? counters.backlog_of(context.partition) : nullptr)
+    found.paused_backup_time = app.supervision->paused_backup_time();
+    auto audited = counters.backlog_of(context.partition);
+    if (audited)
+      found.due_timers = audited->due_timers;
+    if (audited && request.with_names)
       for (const auto& [group, oldest] : audited->oldest_waits)
         (group.first == row_kind::ask ? found.oldest_asks : found.oldest_promises).emplace(group.second, oldest);
     return encode(found);

@@ -85,8 +85,11 @@ struct count_response {
   std::vector<std::string> types = {};               ///< Types that this leader knows.
   std::map<std::string, open_wait> oldest_asks = {}; ///< By type, like the next.
   std::map<std::string, open_wait> oldest_promises = {};
+  std::map<std::string, std::uint64_t> due_timers = {}; ///< By type.
+  std::optional<millis> paused_backup_time = {};
 };
-KOMMANDER_FIELDS_AND_TAIL(count_response, (oldest_asks, oldest_promises), first_hash, last_hash, rows, types)
+KOMMANDER_FIELDS_AND_TAIL(count_response, (oldest_asks, oldest_promises, due_timers, paused_backup_time), first_hash,
+                          last_hash, rows, types)
 
 /// The response is a `types_response`.
 struct types_query {};

@@ -32,7 +32,9 @@ void count_scan::on_response(const scan_query& sent, count_response found) {
 }
 
 actor_counts count_scan::counts() const {
+  actor_counts all;
   row_counts sum;
+  std::map<std::string, std::uint64_t> due_timers;
   std::optional<std::uint32_t> covered;
   for (const auto& [first, each] : responses_by_hash_) {
     if (covered && each.last_hash <= *covered) // its partition has merged into an earlier one, or has split from it
@@ -40,10 +42,14 @@ actor_counts count_scan::counts() const {
     covered = each.last_hash;
     for (const auto& [group, number] : each.rows)
       sum[group] += number;
+    for (const auto& [type, number] : each.due_timers)
+      due_timers[type] += number;
+    if (each.paused_backup_time)
+      all.paused_backup_time = each.paused_backup_time;
   }
-  actor_counts all;
   for (auto& [type, each] : counts_by_type(sum, {types_.begin(), types_.end()})) {
-    // The names are from the last audit, so they may lag behind the counts.
+    // These are from the last audit, so they may lag behind the counts.
+    each.due_timers = std::min(due_timers[type], each.timers);
     if (each.asks > 0)
       each.oldest_ask = find_oldest(type, &count_response::oldest_asks);
     if (each.promises > 0)

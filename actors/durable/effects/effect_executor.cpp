@@ -230,7 +230,8 @@ private:
   /// Returns the log time, unless the job may not start.
   std::optional<millis> claim(const effect_job& job) const try {
     auto now = time_of(job.context->now());
-    auto is_held = supervision_->is_exhausted() || supervision_->find_suspension(job.actor, job.content.effect.type);
+    auto is_held = supervision_->is_exhausted() || supervision_->paused_backup_time()
+                   || supervision_->find_suspension(job.actor, job.content.effect.type);
     if (is_held || gate_->is_closed() || job.flags->is_claimed.exchange(true))
       return std::nullopt;
     return now;

@@ -147,6 +147,10 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
     keep_span(std::move(span), {status::suspended});
     return {status::suspended, bytes{*reason}};
   }
+  if (auto paused = find_pause(); paused && !(source == history_source::request && is_read({message}))) {
+    keep_span(std::move(span), *paused);
+    return *std::move(paused);
+  }
   job_.has_run_handler = true;
   auto version = record_.state_version;
   auto& measured = context_.counters->operations->of(rows_.actor().type, message.type, static_cast<int>(outcome.kind));

@@ -188,6 +188,8 @@ private:
 
   // repairs.cpp
   [[nodiscard]] std::optional<std::string> find_suspension(const std::string& handler) const;
+  /// Returns the response for an input that must wait until the cluster is resumed. Unset if it is not paused.
+  [[nodiscard]] std::optional<actor_response> find_pause() const;
   void suspend(const incident& cause);
   void resume();
   void overrule_incidents();

@@ -54,7 +54,8 @@ actor_response actor_batch::retry_dead_letter(const std::string& name, dead_lett
   } else if (auto blocker = deliver_outcome(dead.is_effect ? std::nullopt : std::optional{dead.receiver}, dead.message,
                                             *dead.outcome, dead.incarnation);
              !blocker.empty()) {
-    return {find_suspension(dead.message.type) ? status::suspended : status::unknown_fields, bytes{blocker}};
+    auto is_suspended = find_suspension(dead.message.type) || find_pause();
+    return {is_suspended ? status::suspended : status::unknown_fields, bytes{blocker}};
   }
   rows_.erase(name);
   if (last_dead_letter_reason_)

@@ -175,6 +175,8 @@ actor_response actor_batch::poll_promise(const packed& request) {
   if (handlers_.is_pending(ticket->number)) { // reads no row, because each change of the actor wakes all its callers
     if (auto reason = find_suspension(request.type))
       return {status::suspended, bytes{*reason}};
+    if (auto paused = find_pause())
+      return *std::move(paused);
     return find_blocker(time_of(hlc_timestamp{ticket->number}));
   }
   if (auto stored = rows_.load<result_row>(rows_.result_row_name(ticket->number));

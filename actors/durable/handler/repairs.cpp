@@ -41,6 +41,13 @@ std::optional<std::string> actor_batch::find_suspension(const std::string& handl
                               : context_.app->supervision->find_suspension(rows_.actor(), handler);
 }
 
+std::optional<actor_response> actor_batch::find_pause() const {
+  if (repair_ != nullptr || !context_.app->supervision->paused_backup_time())
+    return std::nullopt;
+  return actor_response{status::suspended, bytes{"the cluster is paused after a restore, and serves only reads and "
+                                                 "repairs; an operator resumes it with kommanderctl backup resume"}};
+}
+
 /// The deadline never triggers anything. It puts the row into an index from which the audit reads it.
 void actor_batch::suspend(const incident& cause) {
   auto name = rows_.name(row_kind::suspension);
@@ -101,6 +108,7 @@ failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
     case repair_kind::purge: return purge(input);
     case repair_kind::purge_effects:
     case repair_kind::purge_timers: return purge_work(input);
+    case repair_kind::resume_cluster: return invalid_argument("only an inspector can resume the cluster");
   }
   return invalid_argument("the leader does not know the repair kind " + std::to_string(static_cast<int>(input.kind))
                           + "; upgrade it");

@@ -166,6 +166,8 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
                   + " belongs to another message, which may have been applied. Do not retry this request: use the key "
                     "only with exactly that message, and a new key only for a new request"}};
   }
+  if (auto paused = find_pause()) // even a read would store its key
+    return *std::move(paused);
   auto result = run_once();
   if (is_applied(result) || result.code == status::rejected || result.code == status::handler_failed)
     rows_.change(context_.retain(name, encode(idempotency_row{message_digest(handler, request.message), result}),

@@ -11,6 +11,9 @@ constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 /// Pause between the pages of a retry pass that would mostly read rows of a type whose queue is full.
 constexpr millis skipping_pass_pause{100};
 
+/// Nothing tells a host that the cluster has been resumed.
+constexpr millis pause_check_interval{500};
+
 } // namespace
 
 processor::processor(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
@@ -103,6 +106,10 @@ void processor::finish_startup() {
 // -- due rows ---------------------------------------------------------------------------------------------------------
 
 void processor::poll_due_rows() {
+  if (io_.context->app->supervision->paused_backup_time()) { // idempotency keys must not expire either
+    io_.wake_at(io_.now() + pause_check_interval);
+    return scanner_.poll_audit();
+  }
   if (auto latest = io_.context->app->supervision->suspended_types();
       std::exchange(suspended_types_, latest) != latest) {
     scanner_.on_commit(earliest_deadlines::after_resume());

@@ -8,6 +8,7 @@
 
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/restore_pause.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
@@ -163,6 +164,7 @@ private:
       return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members",
                   {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
+    app_->supervision->set_pause(values[restore_pause_key].content);
     app_->release->open(std::make_shared<catalog>(*std::move(current)));
   }
 
@@ -172,6 +174,7 @@ private:
     if (const auto& latest = values[type_suspensions_key];
         std::exchange(suspensions_version_, latest.version) != latest.version)
       app_->supervision->set_type_suspensions(latest.content);
+    app_->supervision->set_pause(values[restore_pause_key].content);
     const auto& stored = values[catalog_key];
     if (is_rejected_ || accepted_version_ == stored.version)
       return;

@@ -154,11 +154,12 @@ void measure(const host_context& context, const row& stored, millis now, backlog
     });
     return last ? std::max(queue_position(*last), first) - first + 1 : 1;
   };
-  if (parts.kind == row_kind::timer)
+  if (parts.kind == row_kind::timer) {
+    ++to.due_timers[parts.actor.type];
     to.add(due_queue::timers, {parts.actor, parts.actor, lateness}, is_suspended(context, stored));
-  else if (parts.kind == row_kind::outbox)
+  } else if (parts.kind == row_kind::outbox) {
     to.add(due_queue::messages, {parts.actor, parts.peer(), lateness + push_retry_delay}, has_suspended_handler());
-  else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{}) {
+  } else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{}) {
     to.add(due_queue::effects, {parts.actor, {effect->effect.type, {}}, now - effect->time},
            lateness > millis{0} && is_suspended(context, stored));
     if (queue_length(effect->effect.type) >= ordered_effects_max)

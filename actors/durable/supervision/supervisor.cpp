@@ -117,6 +117,13 @@ void supervisor::set_type_suspensions(const bytes& value) {
     types_ = std::make_shared<type_suspensions>(*std::move(parsed));
 }
 
+/// An unreadable value pauses too, since only an empty one says that an operator has resumed the cluster.
+void supervisor::set_pause(const bytes& value) {
+  auto time = decode<std::uint64_t>(value);
+  auto milliseconds = time ? std::clamp<std::uint64_t>(*time, 1, hlc_timestamp::milliseconds_max) : 1;
+  paused_backup_time_ = millis{value.empty() ? 0 : static_cast<millis::rep>(milliseconds)};
+}
+
 std::shared_ptr<const type_suspensions> supervisor::suspended_types() const {
   std::scoped_lock lock{mutex_};
   return types_;

@@ -72,6 +72,15 @@ public:
   void set_type_suspensions(const bytes& value);
   [[nodiscard]] std::shared_ptr<const type_suspensions> suspended_types() const;
 
+  /// Takes the latest value of `restore_pause_key`.
+  void set_pause(const bytes& value);
+
+  /// Returns the time of the backup while the cluster is paused after its restore.
+  [[nodiscard]] std::optional<millis> paused_backup_time() const noexcept {
+    auto time = paused_backup_time_.load();
+    return time != millis{0} ? std::optional{time} : std::nullopt;
+  }
+
   /// True if so many threads are lost that the node runs no more code.
   [[nodiscard]] bool is_exhausted() const noexcept {
     return abandoned_ >= limits.abandoned_threads_max;
@@ -125,6 +134,7 @@ private:
   std::vector<slot*> free_;
   std::vector<pending_incident> pending_;
   std::shared_ptr<const type_suspensions> types_ = std::make_shared<type_suspensions>();
+  std::atomic<millis> paused_backup_time_ = millis{0};
   std::atomic<std::size_t> abandoned_ = 0;
   std::optional<millis> stopped_for_;
   bool needs_tick_ = false;

@@ -151,6 +151,7 @@ const route_rows durable_rows{
   {"POST /v1/actor-repairs/set/{type}/{name}", administers, trait::audited},
   {"POST /v1/actor-repairs/send/{type}/{name}", administers, trait::audited},
   {"POST /v1/actor-repairs/destroy/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/resume_cluster", administers, trait::audited},
   {"POST /v1/actor-repairs/purge/{type}/{name}", administers, trait::audited},
   {"POST /v1/actor-repairs/purge_effects/{type}/{name}", administers, trait::audited},
   {"POST /v1/actor-repairs/purge_timers/{type}/{name}", administers, trait::audited},

@@ -242,7 +242,7 @@ CAF_TEST(a bank finishes its open messages and timers and effects after a full s
 
   deployment restored{new_program("bank"), 1};
   restored.restore(bank);
-  restored.run("check_orders_are_done");
+  restored.run("new backup resume --yes; check_orders_are_done");
 }
 
 CAF_TEST(a bank keeps each cent of its old clients through an abandoned upgrade and a complete one) {

@@ -209,7 +209,9 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "actor_record.needs_recheck",
                                             "count_query.with_names",
                                             "count_response.oldest_asks",
-                                            "count_response.oldest_promises"};
+                                            "count_response.oldest_promises",
+                                            "count_response.due_timers",
+                                            "count_response.paused_backup_time"};
 
 enum class field_set { format_1, format_2, format_3 };
 

@@ -377,10 +377,20 @@ void restore_clerks(const temporary_directory& scratch) {
                   fmt::format("n1@{}:{}", own_address(), next_port()), "--data-dir", scratch / "data"});
 }
 
-void finish_open_work(const std::string& directory) {
+void resume_restored(clerk_node& node) {
+  CAF_CHECK(eventually([&] { return node.inspect(kommander::count_actors{}).types.at(0).due_timers == 3; }));
+  CAF_CHECK(node.call("keeper", archived::note{"early"}).error().code == kommander::status::suspended);
+  CAF_CHECK(node.open_work() == archived_work && node.office->ids().empty());
+  run_to_success({ctl_path(), "--node", fmt::format("{}:{}", node.settings.host, node.settings.client_port), "backup",
+                  "resume", "--yes"});
+}
+
+void finish_open_work(const std::string& directory, bool is_restored = false) {
   clerk_node node{directory};
   CAF_CHECK_EQUAL(node.open_work(), archived_work);
   node.serve();
+  if (is_restored)
+    resume_restored(node);
   // Most work must continue by itself, before any request touches its actor.
   node.await_open_work("2 messages, 1 timers, 2 effects, 1 dead, 2 suspended");
   release_waiting_work(node);
@@ -415,7 +425,7 @@ CAF_TEST(open work of release 0 10 completes exactly once from the log) {
 CAF_TEST(open work of release 0 10 completes exactly once from a backup) {
   temporary_directory scratch;
   restore_clerks(scratch);
-  finish_open_work(scratch / "data");
+  finish_open_work(scratch / "data", true);
 }
 
 CAF_TEST(a workflow of release 0 10 fails as applied and not because of a bug in its read) {
@@ -451,6 +461,7 @@ CAF_TEST(a backup of release 0 10 gets the defaults of the fields that were appe
     kommander::application_config config;
     caf::actor_system system{config};
     auto node = required(kommander::spawn_durable<appended::clerk>(system, settings, options));
+    required(kommander::call(node.inspector(), kommander::repair_actor{{}, kommander::repair_kind::resume_cluster}));
     auto ask = [&](const std::string& name, const auto& message) {
       return required(kommander::call(node.actor<appended::clerk>(name), message));
     };

@@ -389,6 +389,10 @@ void run_bank_backup(std::uint64_t seed, bank_stats& sum) {
   bank::bank_cluster restored{{.nodes = 1, .seed = ~seed, .log = [&](std::size_t) { return log; }}, 6s, sum};
   restored.has_jumped = true;
   restored.names = names;
+  restored.await_partitions();
+  auto early = code_of(restored.call<bank::account>(names.front(), bank::credit{}));
+  expect(early == status::suspended, "a request to the paused cluster gives " + std::string{to_string(early)});
+  must(restored.repair({.actor = {}, .kind = repair_kind::resume_cluster}));
   auto all = restored.close_books();
   bank::check_money(names, all);
   for (const auto& each : all)

@@ -1,0 +1,138 @@
+/// A restored cluster runs no work until an operator resumes it.
+#define CAF_SUITE durable_pause
+
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "actors/common/restore_pause.hpp"
+#include "actors/durable/cluster_metadata.hpp"
+#include "tests/support/text.hpp"
+
+namespace pause_test {
+
+using namespace durable_test;
+
+/// Starts a timer, an effect, a message and an ask.
+struct plan {};
+KOMMANDER_FIELDS(plan)
+
+struct note {
+  std::string text;
+};
+KOMMANDER_FIELDS(note, text)
+
+struct get_notes {};
+KOMMANDER_FIELDS(get_notes)
+
+struct mail {};
+KOMMANDER_FIELDS(mail)
+
+struct clerk {
+  std::set<std::string> notes;
+
+  void on(const plan&, context& here);
+
+  void on(const note& next) {
+    notes.insert(next.text);
+  }
+
+  std::size_t on(const get_notes&) const {
+    return notes.size();
+  }
+
+  void on(const outcome_of<get_notes>& result) {
+    notes.insert(result.ok() ? "outcome" : result.reason());
+  }
+};
+KOMMANDER_FIELDS(clerk, notes)
+KOMMANDER_DURABLE(clerk, plan, note, get_notes)
+
+void clerk::on(const plan&, context& here) {
+  here.send_after("soon", 1s, note{"timer"});
+  here.send_after("late", 24h, note{"late timer"});
+  here.emit(mail{});
+  here.send<clerk>(here.name(), note{"message"});
+  here.ask<clerk>("other", get_notes{});
+}
+
+/// Sets the pause as a restore does. durable_bank and stored_data restore real backups.
+struct paused_clerks {
+  paused_clerks() {
+    must(x.call<clerk>("ann", note{"before"}, {.key = "old"}));
+    auto is_stored = false;
+    durable::update_metadata(
+      caf::actor_cast<feed_source>(x.node(1)), restore_pause_key,
+      [](const bytes&) { return encode(std::uint64_t{1'800'000'000'000}); }, 10s,
+      [&](const failure_or<bytes>& stored) { is_stored = stored.ok(); });
+    x.wait_until([&] { return is_stored; }, "the pause is stored");
+    x.run_for(1s);
+  }
+
+  actor_counts count() {
+    return x.await(x.ask<actor_counts>(x.client().inspector(), count_actors{}));
+  }
+
+  std::size_t notes() {
+    return must(x.call<clerk>("ann", get_notes{}));
+  }
+
+  void resume() {
+    must(x.repair({.actor = {}, .kind = repair_kind::resume_cluster}));
+  }
+
+  std::size_t mails = 0;
+  inspected_cluster x{testing::release_of<clerk>(durable_options{.key_retention = 10s}.on_effect<mail>(
+                        [this](const mail&, const effect_info&) { ++mails; })),
+                      {.partitions = 2}};
+};
+
+CAF_TEST_FIXTURE_SCOPE(pause_tests, paused_clerks)
+
+CAF_TEST(reads and repairs work but no request changes anything) {
+  CAF_CHECK_EQUAL(notes(), 1U);
+  for (const auto& key : {std::optional<std::string>{}, std::optional<std::string>{"new"}}) {
+    auto write = x.call<clerk>("ann", note{"during"}, {.key = key});
+    CAF_CHECK(code_of(write) == status::suspended && says(write, "kommanderctl backup resume"));
+  }
+  CAF_CHECK(code_of(x.call<clerk>("ann", get_notes{}, {.key = "read"})) == status::suspended); // it would be stored
+  x.run_for(1min);
+  CAF_CHECK(x.call<clerk>("ann", note{"before"}, {.key = "old"}).ok()); // the key has not expired
+  must(x.repair({.actor = {"clerk", "ann"},
+                 .kind = repair_kind::send,
+                 .message = "note",
+                 .content = R"({"text":"fix"})",
+                 .key = "k"}));
+  CAF_CHECK_EQUAL(notes(), 2U);
+  resume();
+  must(x.call<clerk>("ann", note{"during"}, {.key = "new"}));
+  CAF_CHECK(notes() == 3 && !count().paused_backup_time);
+  resume();
+}
+
+CAF_TEST(no timer or message or effect runs through restarts until the cluster is resumed) {
+  must(x.repair({.actor = {"clerk", "ann"}, .kind = repair_kind::send, .message = "plan", .key = "k"}));
+  x.run_for(1min);
+  for (auto number : x.up())
+    x.cut_power(number);
+  x.start_all();
+  x.split_at<clerk>("ann");
+  x.run_for(1min);
+  CAF_CHECK(notes() == 1 && mails == 0);
+
+  auto found = count();
+  const auto& due = found.types.at(0);
+  CAF_CHECK(found.paused_backup_time == 1'800'000'000'000ms);
+  CAF_CHECK(due.timers == 2 && due.due_timers == 1 && due.effects == 1 && due.outbox == 2);
+  auto findings = must(x.call(1, get_diagnosis{})).findings;
+  CAF_REQUIRE_EQUAL(findings.size(), 1U);
+  CAF_CHECK(test::contains(findings[0].remedy, "kommanderctl backup resume"));
+
+  resume();
+  x.wait_until_idle();
+  CAF_CHECK(notes() == 4 && mails == 1 && x.problems().empty());
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
+
+} // namespace pause_test
