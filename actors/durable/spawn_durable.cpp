@@ -24,8 +24,6 @@ namespace durable {
 
 namespace {
 
-static_assert(std::string_view{catalog_key} == durable_schema_key);
-
 /// A commit batch must fit the largest state and the largest handler output, plus their receipts.
 constexpr std::size_t commit_payload_bytes = std::size_t{4} << 20;
 

@@ -417,8 +417,8 @@ void resume_cluster(const options& opts) {
   actor_api_client api{opts};
   const auto counts = actor_json::parse(api.request("counting the actors", "GET", "/v1/actors"));
   auto backup_time = counts.value("paused_backup_time_ms", actor_json{});
-  if (backup_time.is_null())
-    return opts.json ? screen{}.write_json({{"resumed", false}}) : screen{}.write("The cluster is not paused.");
+  if (backup_time.is_null()) // no success, because a leader that has just started does not know of a pause yet
+    throw rejection("no leader reports a pause, so nothing was resumed. If the nodes have just started, try again");
   table due{{{"TYPE", "type"},
              {"MESSAGES", "outbox", true},
              {"EFFECTS", "effects", true},

@@ -1,13 +1,14 @@
 /// Gets a node's release accepted by the cluster, and keeps its gate and its type suspensions up to date (README.md).
 #pragma once
 
+#include "actors/common/restore_pause.hpp"
 #include "actors/durable/runtime.hpp"
 #include "actors/durable/schema/schema.hpp"
 
 namespace kommander::durable {
 
 /// Name of the metadata value with the `catalog`.
-inline constexpr const char* catalog_key = "durable.schema";
+inline constexpr const char* catalog_key = durable_schema_key;
 
 /// The metadata as of one map. A node keeps them in a file, because after a crash its log may not show them as committed.
 struct metadata_copy {

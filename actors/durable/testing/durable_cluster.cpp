@@ -430,7 +430,8 @@ type_counts basic_durable_cluster::counts() {
   for (const auto& each : value_of(inspect_sync(*this, count_actors{}), "counting the actors").types)
     for (auto field : {&type_counts::actors, &type_counts::outbox, &type_counts::waiting_messages, &type_counts::timers,
                        &type_counts::waiting_timers, &type_counts::effects, &type_counts::failing_effects,
-                       &type_counts::dead_letters, &type_counts::suspended, &type_counts::asks, &type_counts::promises})
+                       &type_counts::dead_letters, &type_counts::suspended, &type_counts::asks, &type_counts::promises,
+                       &type_counts::due_timers})
       sum.*field += each.*field;
   return sum;
 }

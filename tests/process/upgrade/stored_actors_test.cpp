@@ -11,6 +11,7 @@
 
 #include "tests/process/upgrade/archives.hpp"
 #include "tests/process/upgrade/clerk.hpp"
+#include "tests/support/shell.hpp"
 
 using namespace process_test;
 
@@ -383,6 +384,9 @@ void resume_restored(clerk_node& node) {
   CAF_CHECK(node.open_work() == archived_work && node.office->ids().empty());
   run_to_success({ctl_path(), "--node", fmt::format("{}:{}", node.settings.host, node.settings.client_port), "backup",
                   "resume", "--yes"});
+  auto again = kommander::test::run_shell(
+    fmt::format("'{}' --node {}:{} backup resume --yes", ctl_path(), node.settings.host, node.settings.client_port));
+  CAF_CHECK(again.status != 0 && again.says("nothing was resumed"));
 }
 
 void finish_open_work(const std::string& directory, bool is_restored = false) {

@@ -313,6 +313,23 @@ CAF_TEST(a bug in a waiting read rejects its ask) {
   CAF_CHECK_EQUAL(log(), "unreached;");
 }
 
+CAF_TEST(a waiting read that cannot run is retried without a further change) {
+  auto callee = testing::id_of_actor<counter>("c");
+  start(reach{1});
+  x.wait_until_idle();
+  must(x.repair({callee, repair_kind::suspend}));
+  must(x.repair({.actor = callee,
+                 .kind = repair_kind::send,
+                 .message = "add",
+                 .content = R"({"amount":1})",
+                 .key = "k",
+                 .force = true}));
+  CAF_CHECK_EQUAL(log(), "");
+  must(x.repair({callee, repair_kind::resume}));
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(log(), "reached;");
+}
+
 CAF_TEST(destroying the receiver ends its waiting asks) {
   start(enter{5});
   start(reach{5});

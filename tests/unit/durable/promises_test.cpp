@@ -321,6 +321,13 @@ CAF_TEST(at the limit of promises an ask waits and a request is not applied) {
   deliver(limit, "last");
   CAF_CHECK(code_of(retry(-1, "key")) == status::accepted);
   CAF_CHECK_EQUAL(log_of("asker"), "first;last;");
+
+  run([](desk&, context& here) { here.send_after("timer", 1s, start{-2}); });
+  x.run_for(3s);
+  CAF_CHECK(x.problems().at(0).kind == problem_kind::waiting_timer);
+  deliver(1, "makes space");
+  x.run_for(30s);
+  CAF_CHECK(x.problems().empty() && x.counts().promises == pending_promises_max);
 }
 
 CAF_TEST(a caller is told of the dead letter or failed timer that blocks its workflow) {
