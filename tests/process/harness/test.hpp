@@ -3,7 +3,18 @@
 
 #include "tests/process/harness/cluster.hpp"
 
+#include <iostream>
+#include <sstream>
+
 namespace process_test {
+
+/// Fails the test. Each line gets the mark of a failed check, because the summary of a run shows only those.
+inline void report_failure(const std::string& text) {
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);)
+    std::cerr << "!! " + line + "\n";
+  CAF_ERROR("the test cannot continue");
+}
 
 /// Runs `test` on a started cluster. An exception fails the test, and the other tests still run. After a failed check, it
 /// prints the last log lines of the servers.
@@ -18,7 +29,7 @@ void with_cluster(const cluster_options& options, Test test) {
     if (caf::test::engine::current_test()->bad() > 0)
       CAF_MESSAGE(servers.describe());
   } catch (const std::exception& x) {
-    CAF_ERROR(x.what());
+    report_failure(x.what());
   }
 }
 
