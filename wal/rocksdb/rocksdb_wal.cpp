@@ -59,6 +59,12 @@ void stage_snapshot_install(rocksdb::WriteBatch& batch, partition_id partition, 
   batch.Put(wal_keys::key_for_config(partition, snapshot.configuration_index), record);
 }
 
+/// A flush or compaction may return before its thread has deleted the obsolete files. A pause waits for that thread.
+void await_file_deletions(rocksdb::DB& database) {
+  if (database.PauseBackgroundWork().ok())
+    database.ContinueBackgroundWork().PermitUncheckedError();
+}
+
 } // namespace
 
 rocksdb_log::rocksdb_log(std::string path, std::shared_ptr<retrying_file_system> files,
@@ -214,8 +220,10 @@ void rocksdb_log::reclaim(partition_id partition, const wal_keys::range& removed
     return;
   // Errors need no check: after a failed flush or compaction, the next write fails.
   limiter_->set_enabled(false);
-  if (disk.available_bytes > 0 && property(rocksdb::DB::Properties::kCurSizeAllMemTables) >= reclaim_threshold(disk))
+  if (disk.available_bytes > 0 && property(rocksdb::DB::Properties::kCurSizeAllMemTables) >= reclaim_threshold(disk)) {
     database_->Flush({}).PermitUncheckedError();
+    await_file_deletions(*database_);
+  }
   rocksdb::Range keys{removed.from, removed.to};
   std::uint64_t size = 0;
   database_->GetApproximateSizes(&keys, 1, &size).PermitUncheckedError();
@@ -231,6 +239,7 @@ void rocksdb_log::reclaim(partition_id partition, const wal_keys::range& removed
     rocksdb::CompactRangeOptions rewrite; // by default, RocksDB may only move the files to another level
     rewrite.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     database_->CompactRange(rewrite, nullptr, nullptr).PermitUncheckedError();
+    await_file_deletions(*database_);
     guard.lock();
     removed_bytes_.clear();
   }
