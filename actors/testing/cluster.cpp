@@ -59,6 +59,16 @@ struct result_history {
 constexpr const char* determinism_rule =
   "A state machine may depend on nothing but the entries: no clock, no random numbers. New rules need a new version";
 
+/// Unset if the node has stopped itself, as it does when it learns that its release is too old.
+template <class Response, class Request>
+std::optional<Response> ask_if_running(cluster& nodes, std::size_t number, Request request) {
+  if (!nodes.is_up(number))
+    return std::nullopt;
+  auto response = nodes.ask<Response>(nodes.node(number), std::move(request));
+  nodes.scheduler.run_until([&] { return response->done(); }, 1min);
+  return response->value;
+}
+
 } // namespace
 
 } // namespace kommander::testing
@@ -549,13 +559,13 @@ std::size_t cluster::leader_of(partition_id partition) {
     auto hosts = hosts_of(partition);
     std::erase_if(hosts, [this](std::size_t i) { return slot_of(i).read_only; });
     for (auto i : hosts) {
-      auto known = await(ask<leader_result>(node(i), is_leader{partition}));
-      if (known.code != status::success)
+      auto known = ask_if_running<leader_result>(*this, i, is_leader{partition});
+      if (!known || known->code != status::success)
         continue;
       // An isolated leader may not know its successor yet.
       auto agrees = [&](std::size_t j) {
-        auto other = await(ask<leader_result>(node(j), get_leader{partition}));
-        return other.leader.id == raft_id{i} && other.term == known.term;
+        auto other = ask_if_running<leader_result>(*this, j, get_leader{partition});
+        return other && other->leader.id == raft_id{i} && other->term == known->term;
       };
       if (static_cast<std::size_t>(std::ranges::count_if(hosts, agrees)) >= majority)
         return i;
@@ -629,7 +639,7 @@ void cluster::require(bool condition, const std::string& what) {
 /// Fetches the newest map and roster from the running nodes.
 void cluster::refresh_map() {
   for (auto i : up()) {
-    auto map = await(ask<partition_map>(node(i), get_partition_map{}));
+    auto map = ask_if_running<partition_map>(*this, i, get_partition_map{}).value_or(partition_map{});
     if (map.roster.version > roster_.version)
       roster_ = map.roster;
     for (std::size_t number = 1; number <= slots_.size(); ++number)
