@@ -57,7 +57,7 @@ kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
          node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
-         node/reporter_actor.cpp node/restart_advisor.cpp node/store_rebuild.cpp node/erasure.cpp)
+         node/reporter_actor.cpp node/restart_advisor.cpp node/restore_plan.cpp node/store_rebuild.cpp node/erasure.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_module(service USES node COLD
   ACTORS service/arguments.cpp service/data_dir_checks.cpp service/data_directory.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
@@ -67,7 +67,8 @@ target_compile_definitions(kommander_service PRIVATE KOMMANDER_VERSION="${PROJEC
 kommander_module(store_records USES common # also without RocksDB, to check backups
   ACTORS store/records.cpp)
 kommander_module(offline USES node COLD
-  ACTORS offline/backup_files.cpp offline/backup_directory.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
+  ACTORS offline/backup_files.cpp offline/backup_directory.cpp offline/backup_manifest.cpp offline/backup_reader.cpp
+         offline/backup_stream.cpp offline/backup_writer.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(cluster_for_tests USES node PART_OF testing COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp

@@ -43,7 +43,8 @@ endif()
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
                   ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp
                   ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
+                  ctl/recover.cpp ctl/backup_copier.cpp ctl/backup.cpp ctl/archive.cpp ctl/salvage.cpp ctl/check.cpp
+                  ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
                   ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
                   ctl/actors.cpp ctl/risks.cpp COLD
                   LINK kommander::kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog)

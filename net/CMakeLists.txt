@@ -26,7 +26,7 @@ if(NOT KOMMANDER_HTTP)
   return()
 endif()
 kommander_module(http USES security diagnosis COLD
-  ACTORS http/server/access.cpp http/api/admin_routes.cpp http/api/cluster_monitor.cpp http/api/backup_routes.cpp
+  ACTORS http/server/access.cpp http/api/admin_routes.cpp http/api/cluster_monitor.cpp http/api/archive_lease.cpp http/api/backup_routes.cpp
          http/api/event_streams.cpp http/api/node_access.cpp http/open_port.cpp http/api/console_files.cpp
          http/server/port.cpp http/server/problem.cpp http/api/status_routes.cpp http/api/data_routes.cpp
          http/server/route_table.cpp http/api/routes.cpp http/api/timeline.cpp

@@ -14,7 +14,7 @@ set(slow_suites
     subproject starter sim_bugs wal_crash_matrix wal cluster_linearizability cluster_phases install sim models cluster_elastic
     wal_crash net_identities process_pause durable_bank packages soak process_page cluster_members swim_sim ctl
     http_permissions process_growth cluster_faults headers process_identity cluster_clocks mistakes process_network
-    process_faults guide process_disks process_security process_bank process_store cluster_counter http_load overload
+    process_faults guide process_disks process_security process_bank process_disaster process_store cluster_counter http_load overload
     damage_matrix durable_bugs identity_sim kv_histories store_history coordinator_sim roster_sim
     net_flood net_replay net_caf_settings net_following durable_orders net_tls wal_sqlite wal_damage cluster_following kv_watch)
 
@@ -31,6 +31,7 @@ set(packages_of_manual mkdocs mkdocs-material python3-markdown-it)
 set(packages_of_models spin)
 set(packages_of_packages adduser lintian prometheus)
 set(packages_of_process_chat chromium)
+set(packages_of_process_disaster age curl rclone zstd)
 set(packages_of_process_page chromium)
 set(packages_of_starter libcurl4-openssl-dev python3)
 set(packages_of_tidy clang-format)

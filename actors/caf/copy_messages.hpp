@@ -52,8 +52,9 @@ struct copy_log {
   partition_id partition;
   copy_number copy = 0;
   log_index first;
-  std::size_t bytes_max = 0; ///< Target size; at least one entry is returned.
-  bool waits = true;         ///< If false, responds with no entries instead of waiting.
+  std::size_t bytes_max = 0;         ///< Target size; at least one entry is returned.
+  bool waits = true;                 ///< If false, responds with no entries instead of waiting.
+  bool includes_uncommitted = false; ///< For a salvage: also the entries that this replica cannot confirm.
 };
 
 /// `snapshot_required` means that the log starts later, at `available`.

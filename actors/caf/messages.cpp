@@ -165,6 +165,10 @@ change_partitions pause_resizing() {
   return change_of(map_change::pause);
 }
 
+change_partitions finalize_upgrade() {
+  return change_of(map_change::finalize);
+}
+
 change_partitions await_operation(operation_id id, std::chrono::milliseconds timeout) {
   auto result = change_of(map_change::await);
   result.operation = id;

@@ -98,12 +98,12 @@ KOMMANDER_STATUS(peer_status, "Peer", (hidden(x.name)), x.peer, x.match, hidden(
 KOMMANDER_STATUS(partition_load, "Load", (), x.uncommitted_entries, x.uncommitted_bytes, x.wal_queue_entries,
                  x.wal_queue_bytes, x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99,
                  x.disk_stalled, x.machine_stalled)
-KOMMANDER_STATUS(partition_status, "Replica", (hidden(x.code)), x.partition, x.role, x.term, x.leader, x.first,
-                 hidden(x.kept), x.holds, x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets,
-                 x.sessions, x.counted_sessions, x.checkpoint, x.ready, hidden(x.votes), x.restored, x.quiesced, x.load,
-                 x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason, x.compaction,
-                 x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
-                 x.machine_version, x.reseeding, hidden(x.basis))
+KOMMANDER_STATUS(partition_status, "Replica", (hidden(x.code), since<3>(x.last_term)), x.partition, x.role, x.term,
+                 x.leader, x.first, hidden(x.kept), x.holds, x.last, x.commit, x.applied, x.waiting_proposals,
+                 x.pending_tickets, x.sessions, x.counted_sessions, x.checkpoint, x.ready, hidden(x.votes), x.restored,
+                 x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason,
+                 x.compaction, x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes,
+                 x.state_bytes, x.machine_version, x.reseeding, hidden(x.basis))
 KOMMANDER_STATUS(stalled_work, "StalledWork", (), x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
 KOMMANDER_STATUS(metric_column, "MetricColumn", (), x.name, x.help)
 KOMMANDER_STATUS(metric_row, "MetricRow", (), x.key, x.values)
@@ -114,7 +114,8 @@ KOMMANDER_STATUS(node_status, "Status",
                  (x.rejections, since<2>(hidden(x.wal_write_milliseconds)), since<2>(x.store_failure),
                   since<2>(x.store_rebuilding), since<2>(x.store_rebuilds), since<2>(hidden(x.client_limits)),
                   since<2>(hidden(x.wall_clock)), since<2>(x.application.restart_reason),
-                  since<2>(x.application.release), since<3>(x.random_cluster_id), since<3>(hidden(x.is_stopping))),
+                  since<2>(x.application.release), since<3>(x.random_cluster_id), since<3>(hidden(x.is_stopping)),
+                  since<3>(hidden(x.bootstraps_with))),
                  hidden(x.self), x.cluster_id, hidden(x.members), hidden(x.partitions), x.syncs, x.group_writes,
                  x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, hidden(x.clock),
                  x.maintenance, hidden(x.quiesced), x.version, hidden(x.descriptors), hidden(x.descriptors_max),

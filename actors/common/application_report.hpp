@@ -10,7 +10,7 @@ namespace kommander {
 /// True for the codes that come from application reports.
 constexpr bool is_from_application(finding_code x) noexcept {
   return x == finding_code::application_problem
-         || (x >= finding_code::application_outage && x <= finding_code::report_incomplete);
+         || (x >= finding_code::application_outage && x <= finding_code::restore_paused);
 }
 
 /// Enforces the size limits and validates names and strings. Appends a problem that names the first part dropped.

@@ -71,6 +71,9 @@ constexpr std::string_view finding_names[] = {
   "effect_backlog",
   "release_outdated",
   "report_incomplete",
+  "restore_paused",
+  "unsafe_member_list",
+  "upgrade_not_finalized",
 };
 static_assert(std::size(finding_names) == finding_codes);
 
@@ -104,11 +107,12 @@ std::string_view to_string(cluster_state x) noexcept {
 
 /// The codes of format 1 are ordered by severity. Later ones follow them, because the values are on the wire.
 finding_severity severity_of(finding_code x) noexcept {
-  if (x < finding_code::link_down || x == finding_code::store_failed)
+  if (x < finding_code::link_down || x == finding_code::store_failed || x == finding_code::restore_paused)
     return finding_severity::critical;
   if (x >= finding_code::application_outage && x <= finding_code::node_killed)
     return finding_severity::critical;
-  auto is_planned = x >= finding_code::member_joining && x <= finding_code::upgrade_in_progress;
+  auto is_planned = (x >= finding_code::member_joining && x <= finding_code::upgrade_in_progress)
+                    || x == finding_code::upgrade_not_finalized;
   return is_planned ? finding_severity::notice : finding_severity::warning;
 }
 
@@ -124,7 +128,7 @@ bool diagnosis::takes_writes() const noexcept {
 bool diagnosis::has_application_outage() const noexcept {
   return std::ranges::any_of(findings, [](const finding& x) {
     return x.code == finding_code::application_outage || x.code == finding_code::type_suspended
-           || x.code == finding_code::actors_unavailable;
+           || x.code == finding_code::restore_paused || x.code == finding_code::actors_unavailable;
   });
 }
 

@@ -84,7 +84,8 @@ private:
 inline event_counter log_stall_micros, store_stall_micros;
 
 struct http_counters {
-  std::array<event_counter, 600> responses; ///< By status code.
+  std::array<event_counter, 600> responses;     ///< By status code.
+  std::atomic<std::uint64_t> last_backup_ms{0}; ///< Latest time that a client has reported as backed up. 0: none.
 };
 
 struct node_counters {

@@ -74,6 +74,7 @@ std::optional<map_command> to_map_command(const change_partitions& change) {
     case map_change::prefer: return map_prefer_leader{change.partition, change.preferred};
     case map_change::pause: return map_pause{};
     case map_change::metadata: return map_set_metadata{change.key, change.value};
+    case map_change::finalize: return map_finalize{};
     default: return std::nullopt;
   }
 }
@@ -229,6 +230,10 @@ private:
     if (const auto* metadata = std::get_if<map_set_metadata>(&*command))
       if (auto error = check_metadata(*metadata, operations_.map() ? *operations_.map() : partition_map{}))
         return change_failure(error->code, error->message);
+    if (change.what == map_change::finalize
+        && (!operations_.map() || operations_.map()->format < manual_upgrade_format))
+      return change_failure(status::errored, "not all members are known to run a release after 0.10. Start them on it; "
+                                             "that upgrade then finalizes itself");
     if (pending_changes_.size() == change_waiters_max)
       return too_many_waiters("changes wait for partition 0");
     request_sender from{current_sender()};
@@ -237,7 +242,8 @@ private:
     pending_changes_.emplace(
       number, pending_change{promise, control_proposal{system_partition, encode(*command)}, change.partition,
                              change.what != map_change::replicate && change.what != map_change::prefer
-                               && change.what != map_change::pause && change.what != map_change::metadata,
+                               && change.what != map_change::pause && change.what != map_change::metadata
+                               && change.what != map_change::finalize,
                              change.wait, now() + bounded(change.timeout), std::nullopt, from});
     propose(number);
     return promise;

@@ -37,7 +37,7 @@ void check_liveness(const cluster_view& view, const member_info& member, finding
   if (health == member_health::empty)
     return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
                    "Keep it running. It returns by itself when a majority of the voters runs with their disks. If most "
-                   "disks are lost, stop it, and see: kommanderctl disk recover --help");
+                   "disks are lost, stop it, and see: kommanderctl backup salvage --help");
   if (health == member_health::up && member.role == member_role::learner)
     return out.add(member_joining, member.id, name + " catches up, and does not vote yet.",
                    "Wait. Before you stop another node: kommanderctl member can-stop NODE");
@@ -210,6 +210,43 @@ void check_upgrade(const cluster_view& view, Number member_info::*version_field,
             remedy);
 }
 
+void check_finalized(const partition_map& map, finding_list& out) {
+  const auto& first = map.roster.members.front();
+  auto has_same_release = [&](const member_info& member) {
+    return member.format == first.format && member.machine_version == first.machine_version;
+  };
+  if (std::ranges::all_of(map.roster.members, has_same_release)
+      && (first.format > map.format || first.machine_version > map.machine_version))
+    out.add(upgrade_not_finalized, {},
+            "All members run the new release, but its new features wait, so that you can still roll back.",
+            "When you want to keep this release: kommanderctl upgrade finalize");
+}
+
+/// A bootstrap needs every listed member, so a list is safe if it names all voters, or a node that is gone.
+void check_member_lists(const cluster_view& view, finding_list& out) {
+  const auto& roster = view.facts.map.roster;
+  auto voters = without_disks(roster.in_role(member_role::voter));
+  auto is_member = [&](raft_id id) {
+    return std::ranges::any_of(roster.members, [id](const member_info& x) { return is_same_node(x.id, id); });
+  };
+  std::vector<raft_id> unsafe;
+  std::set<raft_id> unlisted;
+  for (const auto& [node, status] : view.facts.statuses) {
+    const auto& listed = status.bootstraps_with;
+    auto is_unlisted = [&](raft_id voter) { return std::ranges::count(listed, voter) == 0; };
+    if (listed.empty() || !std::ranges::all_of(listed, is_member) || std::ranges::none_of(voters, is_unlisted))
+      continue;
+    unsafe.push_back(node);
+    std::ranges::copy_if(voters, std::inserter(unlisted, unlisted.end()), is_unlisted);
+  }
+  if (!unsafe.empty())
+    out.add(unsafe_member_list, unsafe.size() == 1 ? unsafe.front() : raft_id{},
+            fmt::format("With {}, {} could start a second cluster, because initial-members lacks {}.",
+                        unsafe.size() == 1 ? "an empty disk" : "empty disks", view.names_of(unsafe),
+                        view.names_of({unlisted.begin(), unlisted.end()})),
+            "List all voters in the setting initial-members there, and restart those nodes one at a time.");
+}
+
 /// Returns for example "3 hours ahead of".
 std::string skew_text(std::int64_t skew_ms) {
   auto seconds = (std::abs(skew_ms) + 500) / 1000;
@@ -281,6 +318,8 @@ void check_roster_limits(const cluster_view& view, finding_list& out) {
                          map.machine_version);
     },
     "Start the new release of the application there. If such a member is lost, remove it.");
+  check_finalized(map, out);
+  check_member_lists(view, out);
 }
 
 } // namespace

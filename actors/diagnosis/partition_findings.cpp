@@ -16,11 +16,12 @@ struct stall_cause {
   std::string_view remedy;
 };
 
-/// Only the loss of partition 0 requires recovering the whole cluster.
+/// A partition can be given up only while partition 0 works.
 std::string lost_disks_remedy(const cluster_view& view) {
-  return view.partitions.front().leader ? "If the disks are lost for good and the data are expendable: kommanderctl "
-                                          "partition remove PARTITION --force"
-                                        : "If the disks are lost for good, see: kommanderctl disk recover --help";
+  std::string remedy = "If the disks are lost for good, see: kommanderctl backup salvage --help";
+  if (view.partitions.front().leader)
+    remedy += ". If the data are expendable: kommanderctl partition remove PARTITION --force";
+  return remedy;
 }
 
 /// Strips the partition id, so that one finding can cover all partitions with the same reason.
@@ -65,7 +66,7 @@ void report_missing_leader(const cluster_view& view, const partition_view& parti
     out.add(finding_code::no_leader, {}, partition.id,
             "{has|have} no leader: " + view.describe_unavailable_voters(partition) + ".",
             "Start the missing nodes, and correct what the other findings name, but empty no further node. If too few "
-            "replicas can be repaired, continue from an intact one: kommanderctl disk recover --help");
+            "replicas can be repaired, continue from the intact ones: kommanderctl backup salvage --help");
 }
 
 bool has_hung_disk(const partition_status& replica) {

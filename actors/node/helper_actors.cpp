@@ -45,6 +45,8 @@ void helper_actors::start_bootstrap() {
     names.insert(node_.links->short_name(first.id) + " at " + to_string(first.address));
   }
   parts.options.initial_member_names = join_with(names, ", ");
+  if (node_.restore)
+    parts.options.restored_backup = node_.restore->backup;
   parts.options.random = node_.identity->identity().start_values.front();
   parts.caller = caller;
   parts.links = node_.links;

@@ -32,6 +32,11 @@ hosted_replicas::hosted_replicas(const node_context& node, node_parts& parts, co
 
 // -- start --------------------------------------------------------------------------------------------------------
 
+void hosted_replicas::adopt(completed_restore log) {
+  hosting_ = hosting_core{std::move(log.hosted), node_.self.id};
+  recovered_.at(system_partition) = std::move(log.system);
+}
+
 void hosted_replicas::start_recovered(log_actor forwarder) {
   forwarder_ = std::move(forwarder);
   for (auto& [id, found] : std::exchange(recovered_, {})) {

@@ -48,6 +48,8 @@ public:
   hosted_replicas(const node_context& node, node_parts& parts, const log_actors& logs, const replica_resources& shares,
                   leadership_core& leaders, failure_handler failed);
 
+  /// Replaces what was found in the log. Only before `start_recovered`.
+  void adopt(completed_restore log);
   /// Starts the partitions found in the log at startup.
   void start_recovered(log_actor forwarder);
   /// Executes the core's pending actions.

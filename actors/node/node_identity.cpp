@@ -74,6 +74,12 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
            + format_cluster_id(own_identity_.cluster)
            + ": check the addresses in the settings of both nodes. A data directory may also already belong to "
              "another cluster, if its node was once started without --initial-members";
+  // Its connection would outlast the bootstrap. An initial member prevents the bootstrap instead, with a finding.
+  auto is_peer = [&](const node_info& member) { return is_same_node(member.id, peer.node); };
+  if (is_restored_ && own_identity_.cluster == 0 && peer.cluster != 0
+      && std::ranges::none_of(initial_members_, is_peer))
+    return "it belongs to cluster " + format_cluster_id(peer.cluster)
+           + ", and not to the one that is being restored: stop all nodes of the old cluster";
   if (peer.cluster == 0 && own_identity_.cluster == 0)
     for (const auto& member : initial_members_)
       if (is_same_node(member.id, peer.node) && !may_be_same_address(member.address, address))

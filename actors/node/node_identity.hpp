@@ -82,6 +82,12 @@ public:
     initial_members_ = std::move(members);
   }
 
+  /// Marks the log as restored. Until its cluster exists, nodes of other clusters must then stay away from it.
+  void set_restored() {
+    std::lock_guard guard{mutex_};
+    is_restored_ = true;
+  }
+
   /// Sets the members found in partition 0's log at startup.
   void set_stored_members(group_configuration members) {
     std::lock_guard guard{mutex_};
@@ -150,6 +156,7 @@ private:
   known_starts persisted_starts_;               ///< What is on disk.
   bool starts_persisted_ = false;               ///< True if that equals `starts_`, which saves a lookup per frame.
   known_starts pending_starts_;                 ///< Content of the pending write.
+  bool is_restored_ = false;                    ///< See `set_restored`.
   bool is_writing_ = false;                     ///< True while a write is pending.
   bool is_replaced_ = false;                    ///< True if a later start or the original of this disk is known.
   std::function<void(std::string value)> store_;

@@ -157,7 +157,7 @@ public:
       [this](const cluster_identified& x) {
         helpers_.on_cluster_found(x);
         if (node_.is_running())
-          start_services();
+          node_.restore ? begin_restore_completion() : start_services();
       },
       [this](registration_change& x) { send(helpers_.supervisor, std::move(x)); },
       [this](const node_tick&) { on_tick(); },
@@ -204,6 +204,22 @@ private:
     helpers_.start_monitors();
   }
 
+  void begin_restore_completion() {
+    completed_restore_ = std::make_shared<failure_or<completed_restore>>(failure{status::errored, "it has not run"});
+    logs_.start_job(
+      [result = completed_restore_, plan = *node_.restore](wal& log) { *result = complete_restore(log, plan); });
+  }
+
+  void on_restore_completed(failure_or<completed_restore>& result) {
+    if (!result) {
+      node_.logger->critical("this node stops, because it cannot complete its restore: {}", result.error().message);
+      return shutdown_.begin_stop();
+    }
+    node_.restore.reset();
+    replicas_.adopt(std::move(*result));
+    start_services();
+  }
+
   /// Starts everything that depends on the cluster membership.
   void start_services() {
     helpers_.start_services();
@@ -226,6 +242,8 @@ private:
       replicas_.on_log_down(down.reason);
     else if (!replicas_.on_down(down))
       members_.on_down(down);
+    if (completed_restore_ && !logs_.has_job() && node_.is_running())
+      on_restore_completed(*std::exchange(completed_restore_, nullptr));
     shutdown_.continue_stop();
   }
 
@@ -355,6 +373,8 @@ private:
 
   bool is_new_node_; ///< True if this node had not taken part in any term before it started.
   std::vector<event_listener> initial_listeners_;
+  /// Result of the log's job that completes a restore. Null unless that job runs.
+  std::shared_ptr<failure_or<completed_restore>> completed_restore_;
   node_context node_;
   leadership_core leadership_{node_.self.id};
   replica_resources shared_;

@@ -9,6 +9,7 @@
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
+#include "actors/node/restore_plan.hpp"
 #include "actors/node/supervisor_actor.hpp"
 #include "actors/node/ticker_actor.hpp"
 #include "actors/partition/partition_actor.hpp"
@@ -51,6 +52,8 @@ struct node_environment {
   std::vector<node_info> bootstrap_members;   ///< All initial members while the cluster bootstraps; otherwise empty.
   std::vector<node_info> contacts;            ///< The other configured members, without disk numbers.
   std::vector<std::uint64_t> former_clusters; ///< Cluster ids from before recoveries.
+  std::vector<raft_id> bootstraps_with;       ///< See `node_status::bootstraps_with`.
+  std::optional<restore_plan> restore;        ///< Set while a restored log waits for the bootstrap.
   std::uint64_t seed = 1;                     ///< Seed of the election timeouts.
   std::shared_ptr<node_identity> identity;
   std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();

@@ -205,6 +205,25 @@ bool joins_own_cluster(const node_parts& node) {
   return is_listed;
 }
 
+/// Begins the bootstrap of a new cluster. A single member completes it at once.
+failure_or<done> bootstrap_cluster(node_parts& node, const std::vector<node_info>& nodes, bool polls_members) {
+  if (polls_members) {
+    node.bootstrap_members = nodes;
+    node.identity->set_initial_members(nodes);
+    node.identity->set_cluster(0); // a crash may have left a cluster id without its members
+    return done{};
+  }
+  node.initial_members = nodes;
+  if (nodes.size() == 1) {
+    node.initial_members.front().id = node.self.id;
+    auto cluster = random_nonzero();
+    if (auto written = write_cluster(*node.log, cluster); !written)
+      return written;
+    node.identity->set_cluster(cluster);
+  }
+  return node.log->set_metadata(initial_members_key, format_node_list(initial_member_ids(node)));
+}
+
 /// Chooses restart, join or bootstrap. Sets `initial_members`, or `bootstrap_members` if they must agree.
 failure_or<done> choose_start_mode(node_parts& node, const static_discovery& bootstrap,
                                    const std::vector<node_info>& nodes) {
@@ -221,6 +240,10 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
     return stored.error();
   if (auto same = check_read_only(log, node.config, stored->empty()); !same)
     return same;
+  if (node.restore && stored->empty()) {
+    node.identity->set_restored();
+    return bootstrap_cluster(node, nodes, nodes.size() > 1);
+  }
   const auto& system = node.recovered.at(system_partition);
   auto has_joined = system.state.current_term || system.last;
   auto is_new = stored->empty() || (*stored == not_initial_member && node.identity->identity().cluster == 0);
@@ -254,22 +277,37 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
   if (node.config.read_only)
     return invalid_argument("read_only is set, but this node is an initial member, and those vote. Begin the cluster "
                             "without it, and then start it with join");
-  if (polls_members) {
-    node.bootstrap_members = nodes;
-    node.identity->set_initial_members(nodes);
-    node.identity->set_cluster(0); // a crash may have left a cluster id without its members
+  return bootstrap_cluster(node, nodes, polls_members);
+}
+
+/// Finds out whether the log is restored and has never started, and checks the settings against it.
+failure_or<done> find_pending_restore(node_parts& node, const std::vector<node_info>& nodes) {
+  auto plan = load_restore_plan(*node.log);
+  if (!plan)
+    return plan.error();
+  if (!*plan)
     return done{};
-  }
-  // A single node bootstraps its cluster immediately.
-  node.initial_members = nodes;
-  if (nodes.size() == 1) {
-    node.initial_members.front().id = node.self.id;
-    auto cluster = random_nonzero();
-    if (auto written = write_cluster(log, cluster); !written)
-      return written;
-    node.identity->set_cluster(cluster);
-  }
-  return log.set_metadata(initial_members_key, format_node_list(initial_member_ids(node)));
+  auto system = node.log->recover(system_partition);
+  if (!system)
+    return system.error();
+  if (system->last > (*plan)->last || system->state.current_term > raft_term{1})
+    return done{};
+  if (node.config.read_only)
+    return invalid_argument("read_only is set, but the log was restored for an initial member, and those vote");
+  node.restore = std::move(*plan);
+  return check_restored_members(*node.restore, node.self.id, nodes);
+}
+
+/// Completes a restore whose bootstrap is over: that of a single member, or one that a crash has interrupted.
+failure_or<done> complete_bootstrapped_restore(node_parts& node) {
+  if (!node.restore || !node.bootstrap_members.empty())
+    return done{};
+  auto completed = complete_restore(*node.log, *std::exchange(node.restore, std::nullopt));
+  if (!completed)
+    return completed.error();
+  node.hosted = std::move(completed->hosted);
+  node.recovered.at(system_partition) = std::move(completed->system);
+  return done{};
 }
 
 /// Reads partition 0 and all partitions that this node still hosts.
@@ -404,6 +442,8 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
     return created;
   if (auto same = check_machine_name(*node.log, node.machine_name); !same) // before the log is first modified
     return same;
+  if (auto checked = find_pending_restore(node, nodes); !checked)
+    return checked;
   if (auto forgotten = reset_unused_log(*node.log, node.self.id, node.config.cluster_id); !forgotten)
     return forgotten;
   if (auto owned = check_cluster_name(*node.log, node.config); !owned)
@@ -444,6 +484,8 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
                                     std::move(*known));
   if (auto chosen = choose_start_mode(node, parts.bootstrap, nodes); !chosen)
     return chosen;
+  if (auto completed = complete_bootstrapped_restore(node); !completed)
+    return completed;
   node.identity->set_stored_members(stored_members(node));
   node.links->set_stored_members(stored_members(node).members());
   return done{};
@@ -494,6 +536,9 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   auto nodes = nodes_of(node.self, parts.bootstrap);
   if (!nodes)
     return nodes.error();
+  if (!parts.bootstrap.join && !config.disk_number) // the test kit numbers the disks, and lets each new one join
+    for (const auto& member : *nodes)
+      node.bootstraps_with.push_back(member.id);
   node.contacts = *nodes;
   std::erase_if(node.contacts, [&](const node_info& peer) { return peer.id == node.self.id; });
   if (auto checked = prepare_log(node, parts, *nodes); !checked)

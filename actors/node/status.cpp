@@ -311,6 +311,7 @@ node_status status_collector::local_status() {
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();
   result.application.restart_reason = node_.restart_reason;
+  result.bootstraps_with = node_.bootstraps_with;
   result.is_stopping = node_.stop_requested_at.has_value();
   add_store_health(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(

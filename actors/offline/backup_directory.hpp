@@ -1,34 +1,21 @@
-/// A complete backup: the state of all partitions at one point in time, computed from their files.
+/// Finds the backup that a `backup_source` names: a directory, one of an archive, or a stream.
 #pragma once
 
-#include <exception>
-#include <string>
-
-#include "actors/replicated/replicated_state.hpp"
-#include "kommander/raft.hpp"
+#include "actors/offline/backup_reader.hpp"
 
 namespace kommander {
 
-struct backup_content {
-  backup_report report; ///< The ids in its map include disk numbers.
-  map_state map;
+struct opened_backup {
+  backup_reader reader;
+  std::uint64_t milliseconds = 0; ///< Time to restore to.
 };
 
-/// Computes each partition's replicated state at backup time and checks them for consistency: no operation is in
-/// progress, and every partition in the map is present with the same keys.
-failure_or<backup_content> read_backup(const std::string& directory, std::uint64_t milliseconds);
+/// Of a stream, it verifies all states, and keeps the state machine's data only of those that `needs_state` selects.
+failure_or<opened_backup> open_backup(const backup_source& source, const state_filter& needs_state);
 
-/// Like `read_backup`, but first verifies the manifest and all file digests.
-failure_or<backup_content> read_sealed_backup(const std::string& directory);
-
-/// Runs `work` on a backup and converts exceptions, such as path errors or out of memory, into failures.
-template <class F>
-auto catch_backup_errors(const std::string& directory, F work) -> decltype(work()) {
-  try {
-    return work();
-  } catch (const std::exception& error) {
-    return failure{status::storage_failed, "the backup in " + directory + " cannot be used: " + error.what()};
-  }
+/// A `state_filter` that selects nothing.
+inline bool no_state(const partition_map&, const partition_info&) {
+  return false;
 }
 
 } // namespace kommander

@@ -7,6 +7,7 @@
 #include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/store/records.hpp"
 
 namespace kommander {
@@ -15,10 +16,6 @@ namespace {
 
 /// The state file begins with the length of the replicated state, as snapshots do.
 constexpr std::size_t length_bytes = 4;
-
-failure damaged_file(const std::string& path, const std::string& reason) {
-  return {status::storage_failed, path + " is damaged: " + reason + ". Use another backup"};
-}
 
 /// Guards against crafted backups: the largest log record, its base64 line, and an index far from overflow.
 constexpr std::size_t replicated_state_bytes_max = std::size_t{1} << 30;
@@ -50,6 +47,22 @@ std::string log_file_of(const std::string& directory, partition_id id) {
   return (std::filesystem::path{directory} / ("partition-" + to_string(id) + ".log")).string();
 }
 
+failure damaged_file(const std::string& path, const std::string& reason) {
+  return {status::storage_failed, path + " is damaged: " + reason + ". Use another backup"};
+}
+
+std::optional<partition_id> partition_of_file(const std::string& name) {
+  constexpr std::string_view prefix = "partition-";
+  auto dot = name.find('.');
+  if (!name.starts_with(prefix) || dot == std::string::npos)
+    return std::nullopt;
+  auto number = parse_number(name.substr(prefix.size(), dot - prefix.size()));
+  if (!number)
+    return std::nullopt;
+  partition_id id{*number};
+  return name == state_file_of({}, id) || name == log_file_of({}, id) ? std::optional{id} : std::nullopt;
+}
+
 failure_or<std::ifstream> open_regular_file(const std::string& path) {
   std::error_code error;
   auto kind = std::filesystem::status(path, error);
@@ -63,22 +76,30 @@ failure_or<std::ifstream> open_regular_file(const std::string& path) {
   return file;
 }
 
-failure_or<file_digest> digest_of(const std::string& path) {
-  auto opened = open_regular_file(path);
-  if (!opened)
-    return opened.error();
-  auto& file = *opened;
-  running_digest digest;
+failure_or<std::uint64_t> read_pieces(const std::string& path, std::uint64_t bytes_max,
+                                      const std::function<void(std::string_view)>& visit) {
+  auto file = open_regular_file(path);
+  if (!file)
+    return file.error();
   std::uint64_t total = 0;
   std::array<char, std::size_t{1} << 16> buffer;
-  while (file.read(buffer.data(), buffer.size()), file.gcount() > 0) {
-    auto size = static_cast<std::size_t>(file.gcount());
-    digest.add({buffer.data(), size});
+  while (total < bytes_max && file->good()) {
+    file->read(buffer.data(), static_cast<std::streamsize>(std::min<std::uint64_t>(buffer.size(), bytes_max - total)));
+    auto size = static_cast<std::size_t>(file->gcount());
+    visit({buffer.data(), size});
     total += size;
   }
-  if (file.bad())
+  if (file->bad())
     return failure{status::storage_failed, path + " cannot be read"};
-  return file_digest{total, digest.text()};
+  return total;
+}
+
+failure_or<file_digest> digest_of(const std::string& path, std::uint64_t bytes_max) {
+  running_digest digest;
+  auto size = read_pieces(path, bytes_max, [&](std::string_view piece) { digest.add(piece); });
+  if (!size)
+    return size.error();
+  return file_digest{*size, digest.text()};
 }
 
 failure_or<std::optional<state_file>> state_file::open(const std::string& path) {
@@ -103,7 +124,8 @@ failure_or<std::optional<state_file>> state_file::open(const std::string& path) 
   if (!library || library->index() > restored_index_max)
     return damaged_file(path, "the library's state in it is invalid, or of another version of the library");
   found.library = std::move(*library);
-  found.machine_bytes = size - length_bytes - length;
+  found.library_bytes = length_bytes + length;
+  found.machine_bytes = size - found.library_bytes;
   return std::optional{std::move(found)};
 }
 
@@ -133,13 +155,27 @@ failure_or<bool> state_file::verify() {
   return found->tally.declared.has_value();
 }
 
-failure_or<done> read_log_file(const std::string& path, log_index first,
-                               const std::function<failure_or<done>(entry&&)>& visit) {
+failure_or<verified_state> verify_state_file(const std::string& path) {
+  auto digest = digest_of(path);
+  if (!digest)
+    return digest.error();
+  auto state = state_file::open(path);
+  if (!state)
+    return state.error();
+  auto has_totals = state->value().verify();
+  if (!has_totals)
+    return has_totals.error();
+  return verified_state{std::move(*digest), (*state)->library_bytes, *has_totals};
+}
+
+failure_or<std::uint64_t> read_log_file(const std::string& path, log_index first, const log_limit& limit,
+                                        const std::function<failure_or<done>(entry&&)>& visit) {
   auto file = open_regular_file(path);
   if (!file)
     return file.error();
   std::size_t number = 0;
-  for (std::string line; read_line(*file, line);) {
+  std::uint64_t position = 0;
+  for (std::string line; position < limit.bytes && read_line(*file, line); position += line.size() + 1) {
     ++number;
     if (line.empty())
       continue; // keeps an idle connection alive
@@ -149,13 +185,15 @@ failure_or<done> read_log_file(const std::string& path, log_index first,
       return damaged_file(path, where + ": " + next.error().message);
     if (next->index != first)
       return damaged_file(path, where + " has entry " + to_string(next->index) + " instead of " + to_string(first));
+    if (next->time.milliseconds() > limit.milliseconds)
+      return position;
     ++first;
     if (auto visited = visit(std::move(*next)); !visited)
-      return visited;
+      return visited.error();
   }
-  if (!file->eof())
+  if (position < limit.bytes && !file->eof())
     return damaged_file(path, "it cannot be read after line " + std::to_string(number));
-  return done{};
+  return position;
 }
 
 } // namespace kommander

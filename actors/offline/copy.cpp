@@ -10,6 +10,7 @@
 #include "actors/node/log_guard.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/node/restore_plan.hpp"
 #include "kommander/raft.hpp"
 
 namespace kommander {
@@ -23,7 +24,7 @@ failure_or<std::vector<std::string>> metadata_keys(wal& log) {
   std::vector<std::string> keys{format_key,          cluster_name_key, cluster_key,      former_clusters_key,
                                 initial_members_key, starts_key,       known_starts_key, hosted_record::name,
                                 left_cluster_key,    recoveries_key,   node_name_key,    read_only_key,
-                                machine_version_key, machine_name_key, restart_key};
+                                machine_version_key, machine_name_key, restart_key,      restore_plan::name};
   auto recoveries = read_decimal(log, recoveries_key, 0);
   if (!recoveries)
     return recoveries.error();

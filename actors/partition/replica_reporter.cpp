@@ -183,6 +183,7 @@ partition_status replica_reporter::describe(const replica_monitor& watch) const 
   result.leader = replica_.leader_info();
   result.first = core.log().first();
   result.last = core.log().last();
+  result.last_term = core.log().last_position().term;
   result.commit = core.commit_index();
   result.applied = std::min(core.applied_index(), machine_.delivery.handled());
   result.machine_version = machine_.delivery.version_at(result.applied);

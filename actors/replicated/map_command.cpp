@@ -11,7 +11,7 @@ namespace kommander {
 static_assert(
   std::is_same_v<map_command, std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel,
                                            member_change, map_replication, map_place_replicas, map_set_cluster_id,
-                                           map_prefer_leader, map_restore, map_pause, map_set_metadata>>);
+                                           map_prefer_leader, map_restore, map_pause, map_set_metadata, map_finalize>>);
 
 template <class Codec>
 void fields(Codec& codec, map_initialize& command) {
@@ -108,11 +108,22 @@ void fields(Codec& codec, map_restore& command) {
   address_fields(codec, command.bootstrap_node.address, command.bootstrap_node.zone);
   name_fields(codec, command.bootstrap_node.name, command.bootstrap_node.client);
   codec.fixed(command.cluster);
+  codec.since(3, command.format);
+  if (command.format != 0)
+    codec.list(command.other_members, members_max);
+  codec.require(command.format != 0 || command.other_members.empty());
   codec.require(without_disk(command.bootstrap_node.id) && command.cluster != 0);
 }
 
 template <class Codec>
 void fields(Codec&, map_pause&) {}
+
+template <class Codec>
+void fields(Codec& codec, map_finalize&) {
+  auto is_present = !Codec::reads; // gives the entry its format
+  codec.since(manual_upgrade_format, is_present);
+  codec.require(is_present);
+}
 
 template <class Codec>
 void fields(Codec& codec, map_set_metadata& command) {

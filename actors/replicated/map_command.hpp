@@ -137,10 +137,12 @@ struct map_prefer_leader {
   friend bool operator==(const map_prefer_leader&, const map_prefer_leader&) = default;
 };
 
-/// Last entry of a restored log: one node is the only member of a new cluster, and has a replica of each partition.
+/// Last entry of a restored log: it replaces the members, and spreads the partitions over the new ones.
 struct map_restore {
-  member_info bootstrap_node; ///< Only id, name, addresses and zone are used.
+  member_info bootstrap_node; ///< The member with the lowest id. Only id, name, addresses and zone are used.
   std::uint64_t cluster = 0;  ///< The new cluster id; not 0.
+  std::vector<member_info> other_members = {}; ///< Sorted by id. Release 0.10 restored a single member.
+  std::uint8_t format = 0;                     ///< The new cluster has at least this format. 0 in release 0.10.
 
   friend bool operator==(const map_restore&, const map_restore&) = default;
 };
@@ -158,15 +160,24 @@ struct map_set_metadata {
   friend bool operator==(const map_set_metadata&, const map_set_metadata&) = default;
 };
 
+/// Raises the format and the state machine version to those of the members. Needs `manual_upgrade_format`.
+struct map_finalize {
+  friend bool operator==(const map_finalize&, const map_finalize&) = default;
+};
+
+/// Once all members read this format, only `map_finalize` completes an upgrade. Replicas of older releases do that as
+/// soon as the last member reports a new version, and all replicas must agree.
+inline constexpr std::uint8_t manual_upgrade_format = 3;
+
 /// Limits on metadata, which every snapshot of partition 0 carries in one message.
 inline constexpr std::size_t metadata_values_max = 4, metadata_bytes_max = std::size_t{256} << 10;
 
 /// Returns why a map cannot take the command, regardless of the value's version.
 std::optional<failure> check_metadata(const map_set_metadata& command, const partition_map& map);
 
-using map_command =
-  std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel, member_change, map_replication,
-               map_place_replicas, map_set_cluster_id, map_prefer_leader, map_restore, map_pause, map_set_metadata>;
+using map_command = std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel,
+                                 member_change, map_replication, map_place_replicas, map_set_cluster_id,
+                                 map_prefer_leader, map_restore, map_pause, map_set_metadata, map_finalize>;
 
 /// Longer reasons are truncated.
 inline constexpr std::size_t reason_bytes_max = 512;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/common/node_sets.hpp"
+#include "actors/replicated/operation_steps.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
@@ -145,28 +146,35 @@ map_outcome map_state::apply(operation_id, const map_set_cluster_id& command) {
 }
 
 map_outcome map_state::apply(operation_id, const map_restore& command) {
+  // A copy belongs to a term of the old cluster, so it cannot continue. The later phases can.
   for (const auto& operation : map_.operations)
-    if (!is_over(operation.phase))
+    if (can_roll_back(operation.phase))
       return partition_busy(operation, operation.source);
-  auto bootstrap_node = command.bootstrap_node;
-  bootstrap_node.role = member_role::voter;
-  bootstrap_node.format = map_.format;
-  bootstrap_node.machine_version = map_.machine_version;
-  bootstrap_node.joined = map_.roster.version + 1;
-  if (auto error = validate_initial_members({bootstrap_node}); !error.empty())
+  auto members = command.other_members;
+  members.insert(members.begin(), command.bootstrap_node);
+  if (auto error = validate_initial_members(members); !error.empty())
     return rejected(status::invalid_argument, std::move(error));
-  map_.roster = {bootstrap_node.joined, {bootstrap_node}};
-  std::erase_if(map_.former_members,
-                [&](const former_member& former) { return is_same_node(former.id, bootstrap_node.id); });
+  map_.roster = {map_.roster.version + 1, initial_roster(members).members};
+  for (auto& member : map_.roster.members) {
+    member.format = map_.format;
+    member.machine_version = map_.machine_version;
+    member.joined = map_.roster.version;
+    std::erase_if(map_.former_members, [&](const former_member& x) { return is_same_node(x.id, member.id); });
+  }
+  // The members keep the backup's format until they report theirs, so that one of 0.10 is upgraded automatically.
+  map_.format = std::max(map_.format, command.format);
   map_.cluster = command.cluster;
   map_.preferred = {};
   map_.paused = {};
+  auto voters = map_.roster.in_role(member_role::voter);
   for (auto& partition : map_.partitions) {
     partition.preferred = {};
-    partition.initial_voters = {bootstrap_node.id};
-    partition.placement = {partition.placement.factor, {}, {}, placement_phase::settled, map_.version + 1};
-    if (target_replica_count(map_, partition.placement, 1) > 0)
-      partition.placement.replicas = {bootstrap_node.id};
+    partition.placement = {partition.placement.factor,
+                           restored_replicas(map_, partition, voters),
+                           {},
+                           placement_phase::settled,
+                           map_.version + 1};
+    partition.initial_voters = partition.placement.is_placed() ? partition.placement.replicas : voters;
   }
   return changed({}, {});
 }
@@ -369,6 +377,7 @@ map_outcome map_state::apply(operation_id, const member_change& change) {
     if (auto reason = outdated_node_error(change.format, change.machine_version, map_); !reason.empty())
       return rejected(status::invalid_argument,
                       (change.name.empty() ? member_name(map_.roster, change.node) : change.name) + " " + reason);
+  auto upgrades_automatically = min_supported_version(map_.roster, &member_info::format) < manual_upgrade_format;
   auto found = change_members(map_, change);
   if (found.code != status::success)
     return rejected(found.code, std::move(found.reason));
@@ -377,9 +386,28 @@ map_outcome map_state::apply(operation_id, const member_change& change) {
   for (auto& partition : map_.partitions)
     if (exists(&partition))
       sync_read_only_replicas(partition.placement, map_.roster, map_.version + 1);
+  if (upgrades_automatically)
+    adopt_versions_of_members();
+  return changed({}, {});
+}
+
+void map_state::adopt_versions_of_members() {
   map_.format = std::max(map_.format, min_supported_version(map_.roster, &member_info::format));
   map_.machine_version = min_supported_version(map_.roster, &member_info::machine_version); // no member has a lower one
-  return changed({}, {});
+}
+
+map_outcome map_state::apply(operation_id, const map_finalize&) {
+  for (const auto& member : map_.roster.members) {
+    auto is_newer = [&](const member_info& other) {
+      return other.format > member.format || other.machine_version > member.machine_version;
+    };
+    if (std::ranges::any_of(map_.roster.members, is_newer))
+      return rejected(status::errored, member_name(map_.roster, member.id)
+                                         + " still has an older release: start it on the new one, or remove it");
+  }
+  auto before = std::pair{map_.format, map_.machine_version};
+  adopt_versions_of_members();
+  return before == std::pair{map_.format, map_.machine_version} ? already_applied({}, {}) : changed({}, {});
 }
 
 map_outcome map_state::apply(operation_id, const map_replication& change) {

@@ -94,6 +94,7 @@ private:
   map_outcome apply(operation_id id, const map_restore& command);
   map_outcome apply(operation_id id, const map_pause& command);
   map_outcome apply(operation_id id, const map_set_metadata& command);
+  map_outcome apply(operation_id id, const map_finalize& command);
 
   map_outcome begin_remove(operation_id id, const map_begin_operation& command, partition_info& source);
   map_outcome remove_lost(operation_id id, partition_info& lost);
@@ -105,6 +106,7 @@ private:
   void roll_back(operation_info& operation, const std::string& reason);
   void end(operation_id id, operation_phase final_phase);
   void prune_tombstones();
+  void adopt_versions_of_members();
 
   [[nodiscard]] const partition_info* find_sole_leadership(raft_id id) const;
   map_outcome changed(operation_id operation, partition_id partition);

@@ -105,8 +105,9 @@ bool map_state::is_consistent() const {
   if (!map_.version)
     return *this == map_state{};
   if (!kommander::is_consistent(map_.roster) || map_.roster.version.value() > map_.version.value()
-      || map_.format < min_supported_version(map_.roster, &member_info::format)
-      || map_.machine_version != min_supported_version(map_.roster, &member_info::machine_version))
+      || map_.format < std::min(min_supported_version(map_.roster, &member_info::format), manual_upgrade_format)
+      || map_.machine_version == 0
+      || map_.machine_version > min_supported_version(map_.roster, &member_info::machine_version))
     return false;
   auto is_valid_partition = [&](const partition_info& x) {
     return x.id <= id_max && x.current && x.created <= map_.version && !x.initial_voters.empty()

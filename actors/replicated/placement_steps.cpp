@@ -106,6 +106,20 @@ std::size_t target_replica_count(const partition_map& map, const partition_place
   return std::min<std::size_t>(factor, voters);
 }
 
+std::vector<raft_id> restored_replicas(const partition_map& map, const partition_info& partition,
+                                       std::vector<raft_id> members) {
+  partition_placement unplaced;
+  unplaced.factor = partition.placement.factor;
+  auto count = target_replica_count(map, unplaced, members.size());
+  std::ranges::sort(members, {}, [](raft_id id) { return without_disk(id); });
+  auto first = (partition.id.value() - 1) % members.size() * count;
+  std::vector<raft_id> replicas;
+  for (std::size_t i = 0; i < count; ++i)
+    replicas.push_back(members[(first + i) % members.size()]);
+  std::ranges::sort(replicas);
+  return replicas;
+}
+
 bool is_consistent(const partition_info& partition, const partition_map& map) {
   const auto& placement = partition.placement;
   if (placement.factor > members_max || placement.version < partition.created || placement.version > map.version)

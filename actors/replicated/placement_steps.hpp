@@ -33,6 +33,11 @@ void sync_read_only_replicas(partition_placement& placement, const cluster_roste
 std::size_t target_replica_count(const partition_map& map, const partition_placement& placement,
                                  std::size_t voters) noexcept;
 
+/// Returns the replicas of a partition in a cluster that is restored on `members`, ascending. Empty: all members. The
+/// choice ignores disk numbers, so that each node knows its share before it has met the others.
+std::vector<raft_id> restored_replicas(const partition_map& map, const partition_info& partition,
+                                       std::vector<raft_id> members);
+
 /// True if a sequence of steps can lead to this placement.
 bool is_consistent(const partition_info& partition, const partition_map& map);
 

@@ -80,6 +80,7 @@ void fields(Codec& codec, bootstrap_request& request) {
   codec(request.found);
   codec.fixed(request.ticket);
   codec.list(request.addresses, members_max);
+  codec.since(3, request.restored_backup);
 }
 
 template <class Codec>

@@ -195,11 +195,12 @@ struct bootstrap_request {
   cluster_record found;                    ///< Command: the new cluster's record. Cluster 0: only a probe.
   std::uint64_t ticket = 0;                ///< Probe: the sender's attempt number. Command: the receiver's last ticket.
   std::vector<std::string> addresses = {}; ///< Addresses of `initial_members` in the sender's settings, in this order.
+  std::string restored_backup = {};        ///< Identifies the backup that the sender has restored. Empty: none.
 
   friend bool operator==(const bootstrap_request&, const bootstrap_request&) = default;
 };
 
-/// `invalid_argument`: the receiver is configured with different initial members.
+/// `invalid_argument`: the receiver has different initial members. `version_conflict`: it has restored another backup.
 struct bootstrap_reply {
   status code = status::stopping;
   raft_id leader; ///< The responding node, with its disk number.

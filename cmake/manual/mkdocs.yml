@@ -125,6 +125,7 @@ nav:
           - examples/server/handbook/maintenance.md
           - examples/server/handbook/upgrade.md
           - examples/server/handbook/backup.md
+          - examples/server/handbook/disaster-recovery.md
           - examples/server/handbook/credentials.md
           - examples/server/handbook/certificates.md
       - Repair:

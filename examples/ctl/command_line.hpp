@@ -25,6 +25,7 @@ struct command_info {
   void (*run)(const options&) = nullptr;
   /// Minimum permission. With `none`, the command neither connects nor reads a configuration file.
   kommander::access_level permission = kommander::access_level::none;
+  bool allows_backup = false; ///< True if the permission `backup` is enough too.
 };
 
 struct command_line {

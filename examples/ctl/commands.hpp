@@ -53,6 +53,7 @@ void split(const options& opts);
 void merge(const options& opts);
 void remove(const options& opts);
 void set_replication(const options& opts);
+void finalize(const options& opts);
 void cancel(const options& opts);
 
 // The log and the state machines: log.cpp
@@ -76,8 +77,10 @@ void add_credential(const options& opts);
 void list_credentials(const options& opts);
 void remove_credential(const options& opts);
 
-// Backups: backup.cpp
+// Backups: backup.cpp, archive.cpp, salvage.cpp, check.cpp
 void create_backup(const options& opts);
+void follow_cluster(const options& opts);
+void salvage_cluster(const options& opts);
 void restore(const options& opts);
 void resume_cluster(const options& opts);
 void verify_backup(const options& opts);

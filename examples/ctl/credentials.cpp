@@ -20,12 +20,12 @@ credential_row& existing_credential(cluster_directory& directory, const std::str
 
 credential_row& new_credential(cluster_directory& directory, const directory_options& args) {
   if (args.permission.empty())
-    throw wrong_usage("a new credential needs --permission: monitor, read, write or administer");
+    throw wrong_usage("a new credential needs --permission: monitor, read, write, backup or administer");
   if ((!args.prefixes.empty() || !args.actors.empty()) && args.permission != "read" && args.permission != "write")
     throw wrong_usage(std::string{args.prefixes.empty() ? "--actor" : "--prefix"}
                       + " limits only the permissions read and write, but the permission is " + args.permission);
-  if (args.inspects && args.permission == "monitor")
-    throw wrong_usage("--inspect needs at least the permission read, but the permission is monitor");
+  if (args.inspects && (args.permission == "monitor" || args.permission == "backup"))
+    throw wrong_usage("--inspect needs at least the permission read, but the permission is " + args.permission);
   auto& row = directory.add(args.name, args.permission);
   if (args.inspects)
     row.words.emplace_back("inspect");

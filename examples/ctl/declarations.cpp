@@ -4,6 +4,7 @@
 #include <kommander/kv.hpp>
 
 #include <charconv>
+#include <regex>
 
 namespace ctl {
 
@@ -47,6 +48,28 @@ CLI::Option* add_duration(CLI::App& command, const std::string& name, Field& fie
     field = *length;
   };
   return command.add_option_function<std::string>(name, parse_value, text)->option_text("DURATION");
+}
+
+/// Parses milliseconds since 1970, or a date and time. The zone is mandatory, because the nodes of a restore may differ in it.
+std::uint64_t parse_time(const std::string& name, const std::string& text) {
+  static const std::regex milliseconds{R"([1-9]\d{11,12})"};
+  static const std::regex date{R"((\d{4})-(\d\d)-(\d\d)[T ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)?)"
+                               R"( ?(?:Z|UTC|([+-])([01]\d):?([0-5]\d)))"};
+  using namespace std::chrono;
+  if (std::regex_match(text, milliseconds))
+    return std::stoull(text);
+  if (std::smatch found; std::regex_match(text, found, date)) {
+    auto number = [&](int group) { return found[group].matched ? std::stoi(found[group]) : 0; };
+    auto day = year{number(1)} / number(2) / number(3);
+    auto offset = (found[8] == "-" ? -1 : 1) * (hours{number(9)} + minutes{number(10)});
+    auto time = sys_days{day} + hours{number(4)} + minutes{number(5)} + seconds{number(6)} - offset;
+    if (day.ok() && time.time_since_epoch() > seconds{0})
+      return 1000 * static_cast<std::uint64_t>(time.time_since_epoch().count())
+             + std::stoull((found[7].str() + "000").substr(0, 3));
+  }
+  throw CLI::ValidationError{name, text
+                                     + " is not a time with a zone. Write it as '2027-01-04 11:30:00 UTC', as "
+                                       "2027-01-04T12:30:00.250+01:00, or in milliseconds since 1970"};
 }
 
 /// Declares a repeatable option. Each use takes one value, so that it does not swallow the arguments after it.
@@ -148,6 +171,8 @@ public:
     declare_log();
     declare_actors();
     declare_backup();
+    add(add_object(object_group, "upgrade", "Complete an upgrade"), "finalize",
+        "Activate the release that all members run. There is no way back", finalize, access_level::administer);
     declare_disk();
     declare_init();
     declare_credentials();
@@ -218,8 +243,8 @@ private:
     auto& add_command = add_directory(
       add(object, "add", "Issue a certificate or token with a permission", add_credential, access_level::none));
     add_command.add_option("NAME", args.name, "Name of the credential, as in the audit lines")->required();
-    add_command.add_option("--permission", args.permission, "monitor, read, write or administer")
-      ->check(CLI::IsMember({"monitor", "read", "write", "administer"}))
+    add_command.add_option("--permission", args.permission, "monitor, read, write, backup or administer")
+      ->check(CLI::IsMember({"monitor", "read", "write", "backup", "administer"}))
       ->option_text("PERMISSION");
     add_repeatable(add_command, "--prefix", "PREFIX", args.prefixes,
                    "Allow only keys with this prefix, which ends with '/'. Repeatable");
@@ -588,30 +613,59 @@ private:
     if (path.find("://") == std::string::npos)
       return {};
     return path
-           + " is a URL, but must be a local directory. Copy backups to and from other storage with a tool such as "
+           + " is a URL, but must be a local directory. Use - instead, and pipe the backup through a tool such as "
              "rclone";
+  }
+
+  /// Adds a command that copies from the nodes into DIR.
+  CLI::App& add_copy(CLI::App& backup, const char* name, const char* text, runner run, const char* directory) {
+    auto& command = add(backup, name, text, run, access_level::administer);
+    cli_.commands[&command].allows_backup = true;
+    command.add_option("DIR", out_.directory, directory)->required()->check(reject_url)->check(not_empty_);
+    return command;
   }
 
   void declare_backup() {
     auto& backup = add_object(object_group, "backup", "Back up all data, and restore it into a new cluster");
-    add(backup, "create", "Write the state of all partitions to a new directory", create_backup,
-        access_level::administer)
-      .add_option("DIR", out_.directory, "Directory for the backup")
-      ->required()
-      ->check(reject_url);
-    auto& check_command =
-      add(backup, "check", "Check that a backup is complete and undamaged", verify_backup, access_level::none);
-    auto& creation =
-      add(backup, "restore", "Write the first log of a new cluster from a backup", restore, access_level::none);
-    for (auto* command : {&check_command, &creation})
-      command->add_option("DIR", out_.directory, "Directory of the backup")->required()->check(reject_url);
-    creation
-      .add_option_function<std::string>(
-        "NODE", [&raw = raw_](const std::string& text) { raw.members = {text}; },
-        "First node of the new cluster with its Raft port: name@host:port")
+    auto reject_pipe = [](const std::string& path) { return path == "-" ? "this command needs a directory" : ""; };
+    add_copy(backup, "create", "Write the state of all partitions to a directory or a pipe", create_backup,
+             "New directory for the backup, or - for standard output")
+      .footer("Example:\n  kommanderctl backup create - | zstd >monday.tar.zst");
+    auto& follow = add_copy(backup, "follow", "Archive the logs continuously, for restores to any time", follow_cluster,
+                            "Directory of the archive");
+    follow.get_option("DIR")->check(reject_pipe);
+    add_duration(follow, "--keep", out_.keep, "Delete backups that have ended this long ago, such as 7d",
+                 std::chrono::seconds{1}, std::chrono::days{36'500});
+    auto& salvage = add_copy(backup, "salvage", "Build a backup from the survivors of lost majorities", salvage_cluster,
+                             "New directory for the backup");
+    salvage.get_option("DIR")->check(reject_pipe);
+    salvage.add_flag("--latest", out_.prefers_latest, "Keep every surviving entry, even if that is inconsistent");
+    salvage.footer(
+      "Start all nodes that still have their disk, and stop the clients. Then salvage, and restore the result.");
+    auto& check_command = add(backup, "check", "Verify a backup or an archive, and list its restorable times",
+                              verify_backup, access_level::none);
+    auto& restoration =
+      add(backup, "restore", "Write one node's share of a backup into its data directory", restore, access_level::none);
+    for (auto* command : {&check_command, &restoration}) {
+      command->add_option("DIR", out_.directory, "Directory of a backup or an archive, or - for standard input")
+        ->required()
+        ->check(reject_url);
+      command
+        ->add_option_function<std::string>(
+          "--until", [&out = out_](const std::string& text) { out.until = parse_time("--until", text); },
+          "Such as '2027-01-04 11:30:00 UTC' (default: the latest time)")
+        ->option_text("TIME");
+    }
+    restoration.add_option("--node-name", out_.node, "Name of this node")->required()->option_text("NAME");
+    add_repeatable(restoration, "--initial-members", "LIST", raw_.members,
+                   "All nodes of the new cluster: name@host:port,...")
+      ->delimiter(',')
       ->required();
-    add_directory(creation, "--data-dir", out_.data_dir, "New data directory of this node");
-    add_adapter(creation, "--wal-adapter", out_.wal_adapter);
+    add_directory(restoration, "--data-dir", out_.data_dir, "New data directory of this node");
+    add_adapter(restoration, "--wal-adapter", out_.wal_adapter);
+    restoration.footer("Run it on each node, with the options that the node then starts with:\n"
+                       "  kommanderctl backup restore monday --data-dir data --node-name n1 \\\n"
+                       "    --initial-members n1@10.0.0.1:4000,n2@10.0.0.2:4000,n3@10.0.0.3:4000");
     add(backup, "resume", "Show the open work of restored durable actors, and let it run", resume_cluster,
         access_level::administer);
   }
@@ -626,7 +680,7 @@ private:
       return &command;
     };
     auto* inspection = add_offline("inspect", "Show the content of a log, to choose the best survivor", inspect);
-    auto* recovery = add_offline("recover", "Make this node the only voter of the cluster", recover);
+    auto* recovery = add_offline("recover", "Make this node the only voter, if no salvage is possible", recover);
     for (auto* command : {inspection, recovery})
       add_repeatable(*command, "--members", "LIST", raw_.members,
                      "All voters with their Raft ports: name@host:port,...")

@@ -152,7 +152,8 @@ std::string help_of(const command_line& cli, const CLI::App& command) {
   text += '\n';
   if (auto found = cli.commands.find(&command);
       found != cli.commands.end() && found->second.permission != kommander::access_level::none)
-    text += "The credential needs the permission " + std::string{to_string(found->second.permission)} + ".\n";
+    text += "The credential needs the permission " + std::string{found->second.allows_backup ? "backup or " : ""}
+            + std::string{to_string(found->second.permission)} + ".\n";
   return text + "Options of all commands: kommanderctl --help";
 }
 

@@ -88,11 +88,17 @@ http_client::http_client(session& cluster, const options& opts, const member_inf
     tls_error_ = *secured;
   }
   client_->set_read_timeout(read_timeout == std::chrono::milliseconds::max() ? default_read_timeout : read_timeout);
+  client_->set_connection_timeout(rpc_timeout);
   client_->set_keep_alive(true);
+  client_->set_tcp_nodelay(true);
 }
 
 http_client::~http_client() = default;
 http_client::http_client(http_client&&) noexcept = default;
+
+void http_client::set_read_timeout(std::chrono::milliseconds timeout) {
+  client_->set_read_timeout(timeout);
+}
 
 http_result http_client::get(const std::string& path) {
   auto found = client_->Get(path, auth_headers(token_));
@@ -119,14 +125,18 @@ http_result http_client::download(const std::string& path, const std::string& fi
   return response;
 }
 
-http_result http_client::read_lines(const std::string& path, const std::function<bool(const std::string&)>& on_line) {
+http_result http_client::read_lines(const std::string& path, const std::function<bool(const std::string&)>& on_line,
+                                    const std::function<bool()>& on_heartbeat) {
   std::string text;
   auto response = stream(path, [&](std::string_view chunk) {
-    for (auto c : chunk)
-      if (c != '\n')
-        text += c;
-      else if (!text.empty() && !on_line(std::exchange(text, {})))
+    for (auto end = chunk.find('\n'); end != std::string_view::npos; end = chunk.find('\n')) {
+      text += chunk.substr(0, end);
+      chunk.remove_prefix(end + 1);
+      auto goes_on = text.empty() ? !on_heartbeat || on_heartbeat() : on_line(std::exchange(text, {}));
+      if (!goes_on)
         return false;
+    }
+    text += chunk;
     return true;
   });
   check_access(response);

@@ -31,6 +31,11 @@ struct http_result {
   }
 };
 
+/// Returns the path of a partition's resource, such as "log?from=1".
+inline std::string partition_url(kommander::partition_id id, const std::string& what) {
+  return "/v1/partitions/" + to_string(id) + "/" + what;
+}
+
 /// Client for one node's HTTP port, with the same TLS rules as the client port. All functions except `stream` throw
 /// `command_exit` if the credential is rejected.
 class http_client {
@@ -41,6 +46,9 @@ public:
   ~http_client();
   http_client(http_client&&) noexcept;
 
+  /// Sets how long the node may send nothing.
+  void set_read_timeout(std::chrono::milliseconds timeout);
+
   http_result get(const std::string& path);
 
   /// `method`: "POST", which can have a JSON body, or "DELETE".
@@ -50,8 +58,9 @@ public:
   /// Writes the body to a file, which is complete only on success.
   http_result download(const std::string& path, const std::string& file);
 
-  /// Calls `on_line` for each non-empty line until it returns false.
-  http_result read_lines(const std::string& path, const std::function<bool(const std::string&)>& on_line);
+  /// Calls `on_line` for each non-empty line until it returns false, and likewise the optional `on_heartbeat` for the others.
+  http_result read_lines(const std::string& path, const std::function<bool(const std::string&)>& on_line,
+                         const std::function<bool()>& on_heartbeat = {});
 
   /// Passes the body of a successful response to `on_data` until it returns false.
   http_result stream(const std::string& path, const std::function<bool(std::string_view)>& on_data);

@@ -201,7 +201,7 @@ std::string add_nodes(cluster_directory& directory, const directory_options& arg
   return directory.credentials_step() + start_steps(directory, added) + "\nAdd " + join_names(targets)
          + " to the targets of Prometheus.\n\nInitial members that have all lost their disks would begin a second "
            "cluster. To prevent that,\n"
-           "set this in their server.conf once the cluster runs. It needs no restart:\n  "
+           "set this in their server.conf once the cluster runs, and restart them one at a time:\n  "
          + setting_line("initial-members", members_text(directory.nodes));
 }
 

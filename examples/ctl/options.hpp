@@ -98,9 +98,12 @@ struct options {
   std::string wal_adapter = "auto";       ///< Backend name for `wal_by_name`.
   std::string data_dir;
   kommander::raft_id survivor;                ///< Node that owns the log.
-  std::vector<kommander::named_node> members; ///< Voters of a cluster without a majority.
+  std::vector<kommander::named_node> members; ///< Voters of a cluster without a majority, or of a restored one.
   std::string reason;
-  std::string directory; ///< Directory of a backup.
+  std::string directory;   ///< Directory of a backup or an archive. "-": standard input or output.
+  std::uint64_t until = 0; ///< Time to restore to, in milliseconds since 1970. 0: the latest.
+  std::optional<std::chrono::milliseconds> keep; ///< How far an archive must reach back. Unset: it keeps everything.
+  bool prefers_latest = false; ///< True if a salvage keeps all surviving entries, even if a common cut exists.
   bool force = false;
   bool drop_results = false;
   key_options store;

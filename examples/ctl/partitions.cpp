@@ -246,6 +246,14 @@ void cancel(const options& opts) {
   report_change(opts, *response, "Cancelled operation " + to_string(id) + ". Its partitions are as before.");
 }
 
+void finalize(const options& opts) {
+  session cluster{opts.connection};
+  cluster.members();
+  confirm(opts, "The previous release cannot run on this cluster afterwards. Finalize the upgrade?");
+  auto result = change(cluster, opts, "finalizing the upgrade", finalize_upgrade());
+  print_result(opts, {{"status", to_string(result.code)}}, "The upgrade is finalized.");
+}
+
 void set_replication(const options& opts) {
   session cluster{opts.connection};
   partition_id id{opts.partition.value_or(0)};

@@ -159,6 +159,12 @@ void recover(const options& opts) {
   ownership_guard owner{files.log()};
   auto log = wal_by_name(opts.wal_adapter, files.log());
   auto content = inspect_offline(log);
+  auto has_peers = [](const recovery_group& group) { return group.voters.size() > 1; };
+  if (content && !opts.force && std::filesystem::exists(files.store() + "/CURRENT")
+      && std::ranges::any_of(content->groups, has_peers))
+    throw rejection(
+      "nothing was changed, because a salvage is safer: it uses all survivors, and says what is lost. Start "
+      "them, and see: kommanderctl backup salvage --help. If none starts, add --force");
   auto known = content ? content->members : std::vector<node_info>{};
   auto id_of = [&known](const std::string& name, raft_id derived) { // the node may have an explicit number
     auto found = std::ranges::find(known, name, &node_info::name);

@@ -175,6 +175,13 @@ failure_or<raft_actor> session::node_if_known(raft_id id) {
   return connect_to(address);
 }
 
+raft_actor session::connected_node(raft_id id) {
+  auto address = client_port_of(id);
+  std::lock_guard lock{mutex_};
+  auto found = connections_.find(address);
+  return found != connections_.end() ? found->second : raft_actor{};
+}
+
 void session::forget(const raft_actor& node) {
   std::lock_guard lock{mutex_};
   for (const auto& [address, connected] : connections_)

@@ -86,6 +86,9 @@ public:
   /// Like `node`, but does not wait for the port.
   kommander::failure_or<kommander::raft_actor> node_if_known(kommander::raft_id id);
 
+  /// Returns the existing connection to a member, or a null handle.
+  kommander::raft_actor connected_node(kommander::raft_id id);
+
   /// Connects to a client port, or returns the existing connection.
   kommander::failure_or<kommander::raft_actor> connect_to(const kommander::endpoint& address);
 

@@ -217,6 +217,12 @@ struct caller {
   /// If set, patterns for the allowed durable actors: `TYPE`, `TYPE/NAME` or `TYPE/PREFIX*`.
   std::vector<std::string> actors = {};
   bool inspects = false; ///< Whether the credential has the grant `inspect`.
+  bool backs_up = false; ///< Whether it has the permission `backup`. `permission` is then `monitor`.
+
+  /// True if the caller may copy all states and logs, and pause automatic splits meanwhile.
+  [[nodiscard]] bool may_back_up() const noexcept {
+    return backs_up || permission == access_level::administer;
+  }
 
   /// True if the caller may read the names, states, histories and problems of durable actors, bypassing their handlers.
   [[nodiscard]] bool may_inspect() const noexcept {

@@ -152,6 +152,7 @@ struct partition_status {
   std::uint32_t machine_version = 0; ///< State machine version in effect after `applied`, or 0 if unknown.
   bool reseeding = false;            ///< True while the replica waits for the leader's state; see `reseed`.
   split_basis basis = {};            ///< The generation and midpoint that go with `state_bytes`.
+  raft_term last_term = {};          ///< Term of the entry `last`. 0 for an empty log, and before format 3.
 };
 
 /// Summary of a healthy, quiesced replica that has applied all entries.
@@ -262,10 +263,13 @@ enum class finding_code : std::uint8_t {
   effect_backlog,         ///< An effect has waited for 30 s.
   release_outdated,       ///< A node meets requests or states of a newer release.
   report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
+  restore_paused,         ///< Restored durable actors wait for `kommanderctl backup resume`.
+  unsafe_member_list,     ///< With empty disks, some members would bootstrap a second cluster without the others.
+  upgrade_not_finalized,  ///< All members have a new release, and the cluster waits for `finalize_upgrade`.
 };
 
 /// Number of values of `finding_code`.
-inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::report_incomplete) + 1;
+inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::upgrade_not_finalized) + 1;
 
 /// Returns the enumerator's name.
 std::string_view to_string(finding_code x) noexcept;
@@ -389,6 +393,8 @@ struct node_status {
   /// Distinguishes clusters with the same name, in hexadecimal. Empty until the node has a cluster, and before format 3.
   std::string random_cluster_id = {};
   bool is_stopping = false; ///< True from a `stop` on, while the node waits for `raft_parts::drain`.
+  /// The members with which this node would bootstrap a new cluster if its disk were empty. Empty if it would only join.
+  std::vector<raft_id> bootstraps_with = {};
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
@@ -503,7 +509,7 @@ struct diagnosis {
   /// True if every partition accepts writes.
   [[nodiscard]] bool takes_writes() const noexcept;
 
-  /// True if there is a finding with the code `application_outage`, `type_suspended` or `actors_unavailable`.
+  /// True if there is a finding with the code `application_outage`, `type_suspended`, `actors_unavailable` or `restore_paused`.
   [[nodiscard]] bool has_application_outage() const noexcept;
 };
 

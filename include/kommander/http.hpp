@@ -90,6 +90,8 @@ struct http_route {
   /// Set this if the handler checks every durable actor with `sender.may_use_actor`. Otherwise a route that needs
   /// `read` or more responds with 403 to actor-limited credentials.
   bool checks_actors = false;
+  /// Whether the permission `backup` is enough, whatever `permission` says. Such a route is audited only with `is_audited`.
+  bool allows_backup = false;
 };
 
 } // namespace kommander

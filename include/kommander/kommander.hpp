@@ -1,6 +1,7 @@
 /// Everything that an application needs.
 #pragma once
 
+#include "kommander/backup.hpp"
 #include "kommander/call.hpp"
 #include "kommander/client.hpp"
 #include "kommander/config.hpp"

@@ -167,6 +167,7 @@ enum class map_change : std::uint8_t {
   prefer,    ///< See `prefer_leader`, `prefer_zone` and `clear_preference`.
   pause,     ///< See `pause_resizing`.
   metadata,  ///< For library use only: a compare-and-set on `partition_map::metadata`, through a local node.
+  finalize,  ///< See `finalize_upgrade`.
 };
 
 /// Changes the partition map; any node accepts it. The requests and functions below convert to this general form.
@@ -250,6 +251,10 @@ struct merge_partitions {
 /// Suspends automatic splits and merges for `resizing_pause`, for example during a backup. Send it again to extend the
 /// pause. Running operations continue.
 change_partitions pause_resizing();
+
+/// Lets the cluster use the format and the state machine version that all its members now have. Older releases can no
+/// longer start afterwards. Fails with `errored` while the members differ, and succeeds if there is nothing to do.
+change_partitions finalize_upgrade();
 
 /// Force-deletes a partition that has permanently lost a majority of its disks and so cannot agree to its removal.
 /// Rolls back its running operations. Writes may still be acknowledged while it is being deleted, so use

@@ -336,9 +336,9 @@ struct partition_map {
   cluster_roster roster;                  ///< Members of the cluster.
   std::uint64_t cluster = 0;              ///< Random id of the cluster. 0 only in tests.
   leader_preference preferred = {};       ///< Default leader preference for all partitions.
-  /// Newest format that all members can read; never decreases. New features wait until it reaches their format.
+  /// Format in use, which all members can read. `finalize_upgrade` raises it, and new features wait for that.
   std::uint8_t format = 1;
-  /// Newest state machine version that all members have; never decreases. Each partition adopts it through an entry.
+  /// State machine version in use. `finalize_upgrade` raises it, and each partition then adopts it through an entry.
   std::uint32_t machine_version = 1;
   map_version paused = {}; ///< Version of the last `pause_resizing`, or 0 if none since the last automatic operation.
   /// Oldest first, up to `former_members_max`. When full, the oldest entry without `is_removed` is dropped.

@@ -1,5 +1,4 @@
-/// Starting a node in a CAF application, node discovery, client access, recovery from permanent quorum loss, and
-/// backups.
+/// Starting a node in a CAF application, node discovery, client access, and recovery from permanent quorum loss.
 #pragma once
 
 #include <chrono>
@@ -364,65 +363,5 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
 /// Returns the nodes that accept a TCP connection within `timeout` or whose host name does not resolve. Blocks, also on
 /// DNS lookups. Intended for programs that do not run a node.
 std::vector<node_info> find_listening(const std::vector<node_info>& nodes, std::chrono::milliseconds timeout);
-
-// -- backups ---------------------------------------------------------------------------------------------------------
-//
-// Whole-cluster backups, and restoring new clusters from them. `kommanderctl backup create` writes a backup through the
-// HTTP ports of a running cluster. All functions here block and need no node.
-//
-// A backup directory holds up to two files per partition, plus `manifest.json`, which is written last:
-//  - `partition-<id>.state`: the state at some entry S, in the snapshot transfer format;
-//  - `partition-<id>.log`: the committed entries after S up to the time of the backup, one JSON object per line. Without
-//    the first file, all entries from 1.
-//
-// All partitions thus reflect the same instant on the log clock, even though they were copied one after another.
-
-/// Returns the path of a partition's exported state in a backup.
-std::string state_file_of(const std::string& directory, partition_id id);
-
-/// Returns the path of a partition's entries in a backup.
-std::string log_file_of(const std::string& directory, partition_id id);
-
-/// Partition in a backup.
-struct backup_partition {
-  partition_id partition;        ///< Id of the partition.
-  log_index state;               ///< Index of the exported state, or 0 if the backup has the whole log instead.
-  log_index last;                ///< Last entry in the backup.
-  std::uint64_t state_bytes = 0; ///< Size of the exported state.
-  std::uint64_t log_bytes = 0;   ///< Size of the log file.
-};
-
-/// Content of a backup.
-struct backup_report {
-  std::uint64_t milliseconds = 0;           ///< Backup time on the log clock, since 1970.
-  partition_map map;                        ///< Partitions and members at this time.
-  std::vector<backup_partition> partitions; ///< Sorted by id, including partition 0.
-  std::vector<std::string> warnings;        ///< Human-readable warnings, one sentence each.
-  std::string machine_name = {};            ///< The cluster's `machine_handle::name`. A restored log requires it.
-};
-
-/// Finalizes a backup: verifies and syncs all partition files, then writes the manifest. Pass the cluster's
-/// `node_status::machine_name`. Fails if a file is missing or corrupt, or if keys were moving at `milliseconds`; take
-/// the backup again in that case.
-failure_or<backup_report> seal_backup(const std::string& directory, std::uint64_t milliseconds,
-                                      const std::string& machine_name = {});
-
-/// Verifies a backup's manifest, file sizes, digests, entries and partition map. An error names the corrupt file.
-failure_or<backup_report> check_backup(const std::string& directory);
-
-/// Parameters of `restore_offline`.
-struct restore_request {
-  std::string directory; ///< Directory of the backup.
-  node_info node;        ///< First node of the new cluster: its number, Raft address and name.
-};
-
-/// Restores a backup into the log of a new single-node cluster with a new random id. Other nodes then join it. `log`
-/// must be new and empty; delete it after an error.
-///
-/// On first start, state machines receive the exported states as `import_state` and later entries as `apply_entries`
-/// with `restored`. Indexes continue far above the old ones, so an exported state replaces any data left over from the
-/// old cluster. If the backup has the whole log instead, a partition does not start with such data. Client sessions are
-/// preserved, so retries are still deduplicated.
-failure_or<backup_report> restore_offline(const wal_factory& log, const restore_request& request);
 
 } // namespace kommander

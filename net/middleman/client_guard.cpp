@@ -80,6 +80,7 @@ std::string audit_text(const change_partitions& x) {
     case map_change::prefer: return "set the preferred leader of " + partition;
     case map_change::pause: return "pause the automatic splits and merges";
     case map_change::metadata: return "change the cluster metadata"; // fails, because the key is not transmitted
+    case map_change::finalize: return "finalize the upgrade";
   }
   return "change " + partition;
 }
@@ -303,6 +304,9 @@ private:
       needed = what.with_audit ? access_level::administer : needed;
     auto [from, problem] = rules_->access->identify(proof_);
     auto text = audit_text_of(what, request_name, needed, from);
+    if constexpr (std::is_same_v<Request, change_partitions>)
+      if (what.what == map_change::pause && from.backs_up)
+        needed = access_level::monitor;
     if constexpr (std::is_same_v<Request, worker_request>) {
       text = worker_audit_text(rules_->audit_worker, what);
       what.fail_fast = rules_->confine.is_long_poll != nullptr && rules_->confine.is_long_poll(what);

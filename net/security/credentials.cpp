@@ -70,6 +70,8 @@ std::string validate_credential(const credential& x) {
   auto has_proof = x.matches_common_name || !x.tokens.empty() || !x.certificates.empty();
   if (x.name == wildcard_credential_name && x.permission == access_level::administer)
     return "callers that are not listed cannot administer: give * at most the permission write";
+  if (x.name == wildcard_credential_name && x.backs_up)
+    return "callers that are not listed cannot take backups: give the permission backup to a named credential";
   if (x.name == wildcard_credential_name && has_proof)
     return "* stands for the callers that are not listed: give it no token and no certificate";
   if (x.name != wildcard_credential_name && !has_proof)
@@ -89,10 +91,14 @@ std::string read_credential(const std::vector<std::string>& words, credential& t
   to.name = words[0];
   if (to.name != wildcard_credential_name && !is_credential_name(to.name))
     return "a name has 1 to 64 letters, digits, '-', '_', '.' and '@', and is not \"anonymous\"";
-  while (words.size() > 1 && to.permission != access_level::administer && words[1] != to_string(to.permission))
+  std::string_view level = words.size() > 1 ? std::string_view{words[1]} : std::string_view{};
+  to.backs_up = level == "backup";
+  if (to.backs_up)
+    level = to_string(access_level::monitor);
+  while (to.permission != access_level::administer && level != to_string(to.permission))
     to.permission = static_cast<access_level>(static_cast<int>(to.permission) + 1);
-  if (words.size() < 2 || words[1] != to_string(to.permission))
-    return "the second word must be the permission: none, monitor, read, write or administer";
+  if (level != to_string(to.permission))
+    return "the second word must be the permission: none, monitor, read, write, backup or administer";
   for (const auto& word : std::span{words}.subspan(2))
     if (auto violation = parse_credential_attribute(word, to); !violation.empty())
       return violation;
@@ -124,6 +130,8 @@ std::string credentials_digest_of(const std::map<std::string, credential, std::l
       text += " actor=" + pattern + '\n';
     if (x.inspects)
       text += " inspect\n";
+    if (x.backs_up)
+      text += " backup\n";
   }
   return token_hash(text).substr(0, 16);
 }
@@ -286,7 +294,7 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
     return {{"*anonymous", proof.address, access_level::administer}, {}};
   auto table = current_table(now);
   auto as = [&](const credential& x) {
-    return auth_result{{x.name, proof.address, x.permission, x.prefixes, x.actors, x.inspects}, {}};
+    return auth_result{{x.name, proof.address, x.permission, x.prefixes, x.actors, x.inspects, x.backs_up}, {}};
   };
   if (!proof.token.empty()) {
     if (!table)
@@ -328,13 +336,13 @@ std::string missing_permission(const caller& sender, access_level needed, bool c
   if (!lacks_permission)
     return subject
            + " is limited to key prefixes, but this request can reach any key: use a credential without prefixes";
-  return subject + " has the permission " + std::string{to_string(sender.permission)} + ", but this request needs "
-         + std::string{to_string(needed)} + ": use another credential, or "
+  return subject + " has the permission " + (sender.backs_up ? "backup" : std::string{to_string(sender.permission)})
+         + ", but this request needs " + std::string{to_string(needed)} + ": use another credential, or "
          + (is_unlisted ? "add this one to the file" : "raise its permission in the credentials file");
 }
 
 bool keeps_permissions(const caller& before, const caller& now) {
-  if (before.may_inspect() && !now.may_inspect())
+  if ((before.may_inspect() && !now.may_inspect()) || (before.may_back_up() && !now.may_back_up()))
     return false;
   return before.permission == access_level::none
          || (now.permission >= before.permission && now.prefixes == before.prefixes && now.actors == before.actors);

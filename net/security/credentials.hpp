@@ -27,6 +27,7 @@ struct credential {
   std::vector<std::string> prefixes = {};
   std::vector<std::string> actors = {}; ///< See `caller::actors`.
   bool inspects = false;                ///< See `caller::may_inspect`.
+  bool backs_up = false;                ///< See `caller::may_back_up`.
 };
 
 /// An error names the line, the rule and the remedy.

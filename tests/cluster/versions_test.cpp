@@ -61,8 +61,17 @@ struct releases {
     }
   }
 
-  /// Waits for the version in each replica of each running node.
+  /// Finalizes the upgrade as soon as all members have reported the version.
+  void finalize(std::uint32_t version) {
+    auto has_it = [&](const member_info& member) { return member.machine_version == version; };
+    nodes.wait_until([&] { return std::ranges::all_of(nodes.call(1, get_partition_map{})->roster.members, has_it); },
+                     "all members have reported the version");
+    CAF_REQUIRE(nodes.call(1, finalize_upgrade()).ok());
+  }
+
+  /// Finalizes the upgrade, and waits for the version in each replica of each running node.
   void await(std::uint32_t version) {
+    finalize(version);
     auto has_it = [&](std::size_t number) {
       auto status = *nodes.call(number, get_status{});
       return status.cluster_machine_version == version
@@ -128,7 +137,7 @@ CAF_TEST(a new cluster of different releases begins with the oldest one) {
   }
 }
 
-CAF_TEST(the version rises with the last member and idle partitions follow and quiesce again) {
+CAF_TEST(the version rises when the upgrade is finalized and idle partitions follow and quiesce again) {
   releases x{{1, 1, 1}, {.partitions = 4}};
   x.nodes.start_all();
   x.upgrade({1, 2}, 3);
@@ -140,6 +149,13 @@ CAF_TEST(the version rises with the last member and idle partitions follow and q
   CAF_CHECK(status.machine_version == 3 && status.cluster_machine_version == 1);
   x.upgrade({2}, 1); // a downgrade is still possible
   x.upgrade({2}, 3);
+  CAF_CHECK(x.nodes.call(1, finalize_upgrade()).error().message.find("n3 still has") != std::string::npos);
+  x.upgrade({3}, 3);
+  auto findings = x.nodes.call(1, get_diagnosis{})->findings;
+  CAF_CHECK_EQUAL(std::ranges::count(findings, finding_code::upgrade_not_finalized, &finding::code), 1);
+  CAF_CHECK_EQUAL(x.write("b"), "1");
+  x.upgrade({3}, 1); // even after the last member
+  x.upgrade({1, 2}, 2);
 
   // The report of the last node arrives when all other partitions are quiescent.
   auto rest = [&] {
@@ -162,7 +178,7 @@ CAF_TEST(the version rises with the last member and idle partitions follow and q
             != std::string::npos);
 
   CAF_CHECK_EQUAL(x.write(), "12");
-  x.upgrade({3}, 3);
+  x.upgrade({1, 2, 3}, 3);
   x.await(3);
   CAF_CHECK_EQUAL(x.write(), "123");
   CAF_CHECK_EQUAL(x.upgrade_finding(), "");
@@ -216,6 +232,7 @@ CAF_TEST(a node that is downgraded before the raise stops and applies nothing un
     });
     x.restart(3, 1);
     x.upgrade({2}, 2);
+    x.finalize(2);
     x.nodes.wait_until([&] { return x.write().ends_with("2"); }, "the version rises");
     x.nodes.scheduler.run_for(10s);
     if (x.nodes.is_up(3)) { // the members have rejected it before it has learnt the version

@@ -35,6 +35,11 @@ finished_program ctl(const cluster& servers, const std::vector<std::string>& wor
   return result;
 }
 
+std::vector<std::string> restore_line(const std::string& backup, const std::string& data_dir,
+                                      const std::string& member = "n1@127.0.0.1:7001") {
+  return {"backup", "restore", backup, "--node-name=n1", "--initial-members=" + member, "--data-dir", data_dir};
+}
+
 } // namespace
 
 CAF_TEST(a backup taken under load restores into a cluster of another size) {
@@ -54,10 +59,9 @@ CAF_TEST(a backup taken under load restores into a cluster of another size) {
 
     cluster restored{with_http(1)};
     auto first = cluster::name_of(0) + "@" + to_string(restored.raft_address(0));
-    auto created = ctl(servers, {"backup", "restore", directory, first, "--data-dir", restored.data_dir(0)});
-    CAF_REQUIRE(created.end == ending{});
-    CAF_CHECK(
-      ctl(servers, {"backup", "restore", directory, first, "--data-dir", restored.data_dir(0)}).says("is not empty"));
+    auto command = restore_line(directory, restored.data_dir(0), first);
+    CAF_REQUIRE(ctl(servers, command).end == ending{});
+    CAF_CHECK(ctl(servers, command).says("is not empty"));
     restored.start(0);
     client other{restored};
     other.await_ready(0);
@@ -83,9 +87,7 @@ CAF_TEST(the tools work on each kind of directory and exit with an error on each
     auto backup = in / "stick";
     fs::create_directories(backup + "/lost+found");
     CAF_REQUIRE(ctl(servers, {"backup", "create", backup + "/"}).end == ending{});
-    auto restore = [&](const std::string& to) {
-      return ctl(servers, {"backup", "restore", backup, "n1@127.0.0.1:7001", "--data-dir", to});
-    };
+    auto restore = [&](const std::string& to) { return ctl(servers, restore_line(backup, to)); };
     for (const auto* name : {"tab", "fresh/lost+found", "far"})
       fs::create_directories(in / name);
     fs::create_directory_symlink(in / "far", in / "link");
@@ -104,9 +106,11 @@ CAF_TEST(the tools work on each kind of directory and exit with an error on each
     for (const auto& wrong : {in / "file", in / "file/log", in / "loop", in / "dangling", in / std::string(5000, 'x'),
                               std::string{"/proc/log"}, std::string{"/dev/null"}}) {
       const std::vector<std::string> commands[] = {
-        {"backup", "restore", backup, "n1@127.0.0.1:7001", "--data-dir", wrong},
-        {"backup", "restore", wrong, "n1@127.0.0.1:7001", "--data-dir", in / "unused"},
+        restore_line(backup, wrong),
+        restore_line(wrong, in / "unused"),
         {"backup", "create", wrong},
+        {"backup", "follow", wrong},
+        {"backup", "salvage", wrong},
         {"backup", "check", wrong},
         {"disk", "inspect", "--data-dir", wrong},
         {"disk", "recover", "n1", "--yes", "--reason", "x", "--data-dir", wrong},

@@ -147,7 +147,8 @@ CAF_TEST(a log and its restored backup start only with their own state machine) 
     CAF_REQUIRE(tool_succeeds(one, {"backup", "create", backup}));
     CAF_REQUIRE(one.terminate(0) == ending{});
     auto first = "n1@" + to_string(restored.raft_address(0));
-    CAF_REQUIRE(tool_succeeds(one, {"backup", "restore", backup, first, "--data-dir", restored.data_dir(0)}));
+    CAF_REQUIRE(tool_succeeds(one, {"backup", "restore", backup, "--node-name=n1", "--initial-members=" + first,
+                                    "--data-dir", restored.data_dir(0)}));
     for (auto* each : {&one, &restored}) {
       CAF_CHECK(is_rejected(*each, line_serving(*each, !store), {"\"kv\"", "\"ledger\"", "its former program"}));
       CAF_CHECK(store || !fs::exists(each->store_path(0) + "/CURRENT"));
@@ -164,8 +165,11 @@ CAF_TEST(a recovered survivor starts with its store) {
   two.kill(0);
   two.kill(1);
   auto members = "--members=n1@" + to_string(two.raft_address(0)) + ",n2@" + to_string(two.raft_address(1));
-  CAF_REQUIRE(
-    tool_succeeds(two, {"disk", "recover", "n1", "--yes", "--reason=test", members, "--data-dir", two.data_dir(0)}));
+  std::vector<std::string> command{"disk",          "recover", "n1",         "--yes",
+                                   "--reason=test", members,   "--data-dir", two.data_dir(0)};
+  CAF_CHECK(run_ctl(two, {}, command).says("backup salvage"));
+  command.emplace_back("--force");
+  CAF_REQUIRE(tool_succeeds(two, command));
   two.start(0);
   CAF_CHECK(has_ann(two));
   fs::remove_all(two.data_dir(1));

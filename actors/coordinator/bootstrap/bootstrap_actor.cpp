@@ -131,8 +131,7 @@ private:
       return;
     bootstrap_rejected event;
     for (const auto& [id, reason] : core_.rejections()) {
-      event.rejections[id] = parts_.links->name_of(id) + " rejects the cluster bootstrap: " + reason
-                             + ". Start all initial members with the same list";
+      event.rejections[id] = parts_.links->name_of(id) + " rejects the cluster bootstrap: " + reason;
       if (reported_rejections_[id] != reason)
         log_->error("{}", event.rejections[id]);
     }

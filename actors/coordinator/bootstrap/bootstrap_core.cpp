@@ -22,6 +22,10 @@ bool host_names_differ(const std::string& one, const std::string& other) {
   return x && y && x->host != y->host && !is_numeric_address(x->host) && !is_numeric_address(y->host);
 }
 
+std::string describe_restore(const std::string& backup) {
+  return backup.empty() ? "has restored no backup" : "has restored " + backup;
+}
+
 } // namespace
 
 bootstrap_core::bootstrap_core(bootstrap_options options)
@@ -52,16 +56,32 @@ void bootstrap_core::on_response(raft_id name, const bootstrap_reply& reply, tim
   auto found = peers_.find(without_disk(name));
   if (found == peers_.end() || now_ - sent_at > options_.response_ttl)
     return;
-  if (reply.found.cluster != 0)
+  if (reply.found.cluster != 0 && may_adopt(reply.found))
     return adopt(reply.found);
-  if (reply.code == status::success && attempt_of_ticket(reply.ticket) == attempt_number_) {
+  if (reply.found.cluster != 0) {
+    found->second.response.reset();
+    rejections_[found->first] = "it already belongs to cluster " + format_cluster_id(reply.found.cluster)
+                                + ". To join that cluster, start with an empty data directory instead of a restored "
+                                  "one. To replace it, stop all its nodes, and restore the backup on each";
+  } else if (reply.code == status::success && attempt_of_ticket(reply.ticket) == attempt_number_) {
     found->second.response = reply;
     found->second.sent_at = sent_at;
     rejections_.erase(found->first);
   } else if (reply.code == status::invalid_argument) {
-    rejections_[found->first] = reply.reason;
+    rejections_[found->first] = reply.reason + ". Start all initial members with the same list";
+  } else if (reply.code == status::version_conflict) {
+    rejections_[found->first] = reply.reason + ". Run the same restore command on all initial members";
   }
   try_bootstrap();
+}
+
+/// A restored log must not become a replica of a cluster that has begun without it.
+bool bootstrap_core::may_adopt(const cluster_record& record) const {
+  return options_.restored_backup.empty() || std::ranges::binary_search(record.members, options_.self);
+}
+
+bootstrap_request bootstrap_core::request_with(const cluster_record& record, std::uint64_t ticket) const {
+  return {options_.initial_members, record, ticket, options_.addresses, options_.restored_backup};
 }
 
 void bootstrap_core::adopt(const cluster_record& record) {
@@ -86,7 +106,7 @@ bootstrap_reply bootstrap_core::on_request(raft_id from, const bootstrap_request
   bootstrap_reply reply{status::success, options_.self, {}, {}, 0};
   auto& ticket = tickets_[without_disk(from)];
   auto has_record = request.found.cluster != 0;
-  if (has_record && ticket != 0 && request.ticket == ticket)
+  if (has_record && ticket != 0 && request.ticket == ticket && may_adopt(request.found))
     adopt(request.found);
   else if (!has_record && attempt_of_ticket(request.ticket) != attempt_of_ticket(ticket))
     ticket = next_random() << 32 | attempt_of_ticket(request.ticket);
@@ -98,6 +118,10 @@ bootstrap_reply bootstrap_core::on_request(raft_id from, const bootstrap_request
     reply.reason = "it was started with other initial members: "
                    + (options_.initial_member_names.empty() ? format_node_list(options_.initial_members)
                                                             : options_.initial_member_names);
+  } else if (request.restored_backup != options_.restored_backup) {
+    reply.code = status::version_conflict;
+    reply.reason = "it " + describe_restore(options_.restored_backup) + ", but this node "
+                   + describe_restore(request.restored_backup);
   }
   return reply;
 }
@@ -109,7 +133,7 @@ std::vector<bootstrap_core::outgoing_request> bootstrap_core::take_requests() {
   for (auto& [name, other] : peers_)
     if (other.next_poll <= now_) {
       other.next_poll = now_ + options_.poll_interval;
-      result.push_back({name, {options_.initial_members, {}, attempt_number_, options_.addresses}});
+      result.push_back({name, request_with({}, attempt_number_)});
     }
   return result;
 }
@@ -144,7 +168,7 @@ void bootstrap_core::try_bootstrap() {
     if (auto found = peers_.find(name); found != peers_.end()) {
       auto ticket = std::exchange(found->second.response, std::nullopt)->ticket;
       found->second.next_poll = now_ + options_.poll_interval;
-      record_requests_.push_back({name, {options_.initial_members, record, ticket, options_.addresses}});
+      record_requests_.push_back({name, request_with(record, ticket)});
     }
   attempt_number_ = attempt_of_ticket(next_random());
 }

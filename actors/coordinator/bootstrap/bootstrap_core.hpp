@@ -19,6 +19,9 @@
 ///
 /// The bootstrap node first waits for `initial_delay`, so that members of an existing cluster can connect to every
 /// address in their roster. Otherwise initial members with new disks could form a second cluster beside later members.
+///
+/// After a restore, the members must also have restored the same backup. Their logs then have data, so they never join
+/// an existing cluster.
 #pragma once
 
 #include <map>
@@ -40,6 +43,7 @@ struct bootstrap_options {
   time_span poll_interval = std::chrono::milliseconds{250}; ///< Per peer.
   time_span response_ttl = std::chrono::milliseconds{750};  ///< Measured from when the request was sent.
   std::string initial_member_names = {};                    ///< For error messages. Empty if unknown.
+  std::string restored_backup = {};                         ///< Identifies the backup in the log. Empty: none.
 };
 
 class bootstrap_core {
@@ -80,7 +84,7 @@ public:
     return now_;
   }
 
-  /// Returns the members that currently reject the bootstrap, with their reasons.
+  /// Returns the members that currently reject the bootstrap, with their reasons and the remedy.
   [[nodiscard]] const std::map<raft_id, std::string>& rejections() const noexcept {
     return rejections_;
   }
@@ -93,6 +97,8 @@ private:
   };
 
   [[nodiscard]] bool has_same_initial_members(raft_id other, const bootstrap_request& request) const;
+  [[nodiscard]] bool may_adopt(const cluster_record& record) const;
+  [[nodiscard]] bootstrap_request request_with(const cluster_record& record, std::uint64_t ticket) const;
   std::uint64_t next_random();
   void adopt(const cluster_record& record);
   void try_bootstrap();

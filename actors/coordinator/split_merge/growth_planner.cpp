@@ -55,6 +55,8 @@ bool blocks_resizing(finding_code code) {
     case finding_code::client_limit:
     case finding_code::zone_majority:
     case finding_code::leader_disk_slow:
+    case finding_code::unsafe_member_list:
+    case finding_code::upgrade_not_finalized:
     case finding_code::cluster_near_limit: return false;
     default: return !is_from_application(code);
   }

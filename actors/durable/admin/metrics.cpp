@@ -254,7 +254,7 @@ void add_supervision(const supervisor& supervision, application_report& to) {
                     fault_id(fault_kind::handler_incident, first.actor.type, first.handler)};
   }
   if (supervision.paused_backup_time()) {
-    auto& added = add_problem(to.problems, finding_code::type_suspended, "Paused after a restore",
+    auto& added = add_problem(to.problems, finding_code::restore_paused, "Paused after a restore",
                               "Only reads and repairs work. Timers, messages and effects wait, because they may repeat "
                               "or undo what has happened since the backup.",
                               "Check what is due, and repair or purge it. Then: kommanderctl backup resume");

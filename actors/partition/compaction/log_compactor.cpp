@@ -118,6 +118,10 @@ void log_compactor::hold_for_feeds(log_index next) {
        : end_hold(feed_hold_id); // feeds share their reads, and therefore one hold
 }
 
+bool log_compactor::holds_for_client() const noexcept {
+  return client_holds_.size() > client_holds_.count(feed_hold_id);
+}
+
 void log_compactor::hold_for(const consumer& client, hold_id id, log_index index) {
   client_holds_.try_emplace(id, admission_, client).first->second.index = index;
   plan.hold(id, index);

@@ -39,6 +39,9 @@ public:
   /// Keeps the entries from `next` on for all feeds. 0: none.
   void hold_for_feeds(log_index next);
 
+  /// True if a backup or another reader of the HTTP port retains entries.
+  [[nodiscard]] bool holds_for_client() const noexcept;
+
   /// Picks up the state machine's progress and compacts if due.
   void after_delivery();
 

@@ -79,9 +79,12 @@ void feed_service::renew_hold() {
 time_point feed_service::drain_deadline() const {
   auto factor = compactor_.keeps_history() ? history_timeout_factor : 1;
   auto latest = removed_at_ + factor * drain_timeout;
-  return open_reads_.empty() ? std::min<time_point>(
-           reconnect_grace_start_ ? *reconnect_grace_start_ + factor * reconnect_grace : removed_at_, latest)
-                             : latest;
+  if (!open_reads_.empty())
+    return latest;
+  auto deadline = reconnect_grace_start_ ? *reconnect_grace_start_ + factor * reconnect_grace : removed_at_;
+  if (compactor_.holds_for_client()) // an archive needs the last entries too
+    deadline = std::max<time_point>(deadline, removed_at_ + drain_timeout);
+  return std::min<time_point>(deadline, latest);
 }
 
 /// Returns false if every pending read is waiting for a log read.

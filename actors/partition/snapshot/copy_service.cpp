@@ -156,9 +156,9 @@ void copy_service::handle(const copy_log& request, responder<log_part> reply_to)
 void copy_service::serve_log() {
   const auto& core = replica_.core();
   auto first = core.log().first();
-  auto last = std::min(core.commit_index(), core.durable_index());
   std::erase_if(pending_log_copies_, [&](const auto& each) {
     const auto& [reply_to, request] = each.second;
+    auto last = std::min(request.includes_uncommitted ? core.log().last() : core.commit_index(), core.durable_index());
     if (request.first < first) {
       reply_to({status::snapshot_required, explain_compacted(replica_, request.first), first});
     } else if (request.first <= last) {

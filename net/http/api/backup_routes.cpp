@@ -3,13 +3,17 @@
 #include <atomic>
 #include <limits>
 #include <memory>
+#include <sstream>
 #include <thread>
 
 #include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
+#include "actors/common/node_counters.hpp"
+#include "actors/common/node_local.hpp"
 #include "actors/common/running_digest.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/common/times.hpp"
+#include "net/http/api/archive_lease.hpp"
 #include "net/http/api/routes.hpp"
 
 namespace kommander::net {
@@ -71,7 +75,25 @@ constexpr auto number_max = std::numeric_limits<std::uint64_t>::max();
 
 /// An unbounded log stream is not part of a backup, so it never uses the reserve.
 consumer copy_consumer(const api_request& request, bool is_bounded = true) {
-  return consumer_of(request.sender, is_bounded ? access_level::administer : access_level::read);
+  auto sender = request.sender;
+  if (sender.backs_up)
+    sender.permission = access_level::administer;
+  return consumer_of(sender, is_bounded ? access_level::administer : access_level::read);
+}
+
+void require_backup_permission(const api_request& request, const std::string& parameter) {
+  if (!request.sender.may_back_up())
+    throw bad_input("the parameter " + parameter
+                      + " belongs to backups: " + missing_permission(request.sender, access_level::administer, false),
+                    403);
+}
+
+/// True if the client takes what this replica has, although a majority has not confirmed it.
+bool is_salvage(const api_request& request) {
+  if (numeric_parameter(request, "salvage", 0, 1) == 0)
+    return false;
+  require_backup_permission(request, "salvage");
+  return true;
 }
 
 void acquire_slot(admission_control::claim& slot) {
@@ -126,11 +148,12 @@ public:
   }
 
   /// Returns the entries from `first` on. Empty if there is none within `timeout`.
-  std::vector<entry> read_log(log_index first, std::chrono::milliseconds timeout) {
+  std::vector<entry> read_log(log_index first, std::chrono::milliseconds timeout, bool includes_uncommitted) {
     try {
       auto waits = timeout > 0ms;
       return node_
-        .copy(copy_log{partition_, number_, first, copy_chunk_bytes, waits}, waits ? timeout : copy_read_timeout)
+        .copy(copy_log{partition_, number_, first, copy_chunk_bytes, waits, includes_uncommitted},
+              waits ? timeout : copy_read_timeout)
         .entries;
     } catch (const problem& cause) {
       if (cause.code != status::proposal_timeout)
@@ -229,8 +252,7 @@ api_response open_hold(const http_services& services, const api_request& request
 caf::actor find_holder(const http_services& services, const api_request& request) {
   if (!request.query.contains("hold"))
     return {};
-  if (auto reason = missing_permission(request.sender, access_level::administer, false); !reason.empty())
-    throw bad_input("the parameter hold belongs to backups: " + reason, 403);
+  require_backup_permission(request, "hold");
   auto number = numeric_parameter(request, "hold", 0, number_max);
   std::lock_guard guard{services.copies.mutex};
   auto found = services.copies.holds.find(number);
@@ -249,7 +271,8 @@ api_response send_state(const http_services& services, const api_request& reques
   auto timeout = services.config.snapshot_step_timeout;
   auto copy = std::make_shared<partition_copy>(services.node, services.copies, partition, copy_consumer(request));
   copy->hold({});
-  services.node.ask(read_barrier{partition, read_policy::follower}); // include all acknowledged entries
+  if (!is_salvage(request))
+    services.node.ask(read_barrier{partition, read_policy::follower}); // include all acknowledged entries
   auto first = copy->read_state(0, timeout);
   copy->hold(first.index + 1);
   if (holder)
@@ -330,11 +353,13 @@ api_response show_digest(const http_services& services, const api_request& reque
 /// Stream of committed entries.
 class log_stream {
 public:
-  log_stream(std::shared_ptr<partition_copy> copy, log_index first, std::optional<std::uint64_t> until, bool follows)
+  log_stream(std::shared_ptr<partition_copy> copy, log_index first, std::optional<std::uint64_t> until, bool follows,
+             bool includes_uncommitted)
     : copy_{std::move(copy)},
       next_index_{first},
       end_time_ms_{until},
-      follows_tail_{follows} {
+      follows_tail_{follows},
+      includes_uncommitted_{includes_uncommitted} {
     copy_->hold(first);
   }
 
@@ -346,10 +371,8 @@ public:
       return std::nullopt;
     if (timed_out) // the client notices the truncated response
       throw problem{504, status::proposal_timeout, "the partition has had no further entry for an hour"};
-    auto timeout = end_time_ms_    ? clock_poll_interval
-                   : follows_tail_ ? std::chrono::milliseconds{idle_stream_interval}
-                                   : 0ms;
-    auto entries = copy_->read_log(next_index_, timeout);
+    auto entries = copy_->read_log(next_index_, wait_time(), includes_uncommitted_);
+    is_caught_up_ = entries.empty();
     if (entries.empty())
       return on_no_entries();
     std::string lines;
@@ -367,6 +390,13 @@ public:
   }
 
 private:
+  /// A bounded stream usually ends when it has caught up, so it waits only after that has failed once.
+  [[nodiscard]] std::chrono::milliseconds wait_time() const {
+    if (end_time_ms_)
+      return is_caught_up_ ? clock_poll_interval : 0ms;
+    return follows_tail_ ? idle_stream_interval : 0ms;
+  }
+
   std::optional<std::string> on_no_entries() {
     if (end_time_ms_) {
       auto last = copy_->last_index_at_time(*end_time_ms_);
@@ -379,6 +409,8 @@ private:
   log_index next_index_;
   const std::optional<std::uint64_t> end_time_ms_; ///< Latest entry timestamp to send, in milliseconds since 1970.
   const bool follows_tail_;
+  const bool includes_uncommitted_;
+  bool is_caught_up_ = false; ///< True if the last read has found no entry.
   bool ended_ = false;
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::now() + stream_duration_max;
 };
@@ -389,10 +421,14 @@ api_response send_log(const http_services& services, const api_request& request)
   if (request.query.contains("until"))
     until = numeric_parameter(request, "until", 0, hlc_timestamp::milliseconds_max);
   auto follows = numeric_parameter(request, "follow", 1, 1) == 1;
+  auto includes_uncommitted = is_salvage(request);
+  if (includes_uncommitted && (until || follows))
+    throw bad_input("salvage returns entries that may still be replaced, so it needs follow=0 and no until");
   auto holder = find_holder(services, request);
   auto copy = std::make_shared<partition_copy>(services.node, services.copies, request.partition(),
                                                copy_consumer(request, until || !follows));
-  auto stream = std::make_shared<log_stream>(std::move(copy), std::max(from, log_index{1}), until, follows);
+  auto stream =
+    std::make_shared<log_stream>(std::move(copy), std::max(from, log_index{1}), until, follows, includes_uncommitted);
   if (holder)
     services.node.ask(release{request.partition(), holder}); // the stream now retains what it still needs
   api_response response{200, {}, "application/x-ndjson"};
@@ -400,20 +436,114 @@ api_response send_log(const http_services& services, const api_request& request)
   return response;
 }
 
-constexpr builtin_route backup_route(std::string_view path, decltype(builtin_route::handler) handler,
-                                     std::string_view fields, std::string_view result, std::string_view summary) {
-  return {"GET", path, access_level::administer, handler_kind::copy, handler, fields, result, summary};
+// -- archives ---------------------------------------------------------------------------------------------------------
+
+constexpr std::size_t archives_max = 8;
+constexpr std::size_t archive_name_bytes_max = 64;
+
+void record_backup_time(const http_services& services, const api_request& request) {
+  auto node = services.node.handle();
+  auto counters = node_local<http_counters>(caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, node.id());
+  if (auto time = request.body.number("time_ms", hlc_timestamp::milliseconds_max); time != 0)
+    counters->last_backup_ms = time;
+}
+
+api_response report_backup(const http_services& services, const api_request& request) {
+  record_backup_time(services, request);
+  return {200, "\n", "text/plain"};
+}
+
+api_response open_archive(const http_services& services, const api_request& request) {
+  auto name = request.body.text("name");
+  if (name.empty() || name.size() > archive_name_bytes_max)
+    throw bad_input("the name of an archive must have 1 to " + std::to_string(archive_name_bytes_max) + " bytes");
+  auto node = services.node.handle();
+  std::lock_guard guard{services.copies.mutex};
+  auto& archives = services.copies.archives;
+  std::erase_if(archives, [](const auto& each) { return each.second.expired(); });
+  if (!archives.contains({request.sender.name, name})) {
+    if (archives.size() == archives_max)
+      throw bad_input("this node already retains entries for " + std::to_string(archives_max)
+                        + " archives, the maximum: stop one, and wait ten minutes for its lease to end",
+                      409);
+    archives[{request.sender.name, name}] = archive_lease::open(node, copy_consumer(request));
+  }
+  return {200, "\n", "text/plain"};
+}
+
+/// Opening an archive is audited, so its later requests need not be. Throws `problem`.
+std::shared_ptr<archive_lease> find_archive(const http_services& services, const api_request& request,
+                                            const std::string& name) {
+  std::lock_guard guard{services.copies.mutex};
+  auto found = services.copies.archives.find({request.sender.name, name});
+  auto lease = found != services.copies.archives.end() ? found->second.lock() : nullptr;
+  if (!lease)
+    throw bad_input("this credential has no such archive on this node: open it with POST /v1/archives", 409);
+  return lease;
+}
+
+archive_positions parse_positions(const std::string& text) {
+  archive_positions positions;
+  std::istringstream list{text};
+  for (std::string item; std::getline(list, item, ',');) {
+    auto equals = item.find('=');
+    auto partition = parse_number(item.substr(0, equals));
+    auto index = equals != std::string::npos ? parse_number(item.substr(equals + 1)) : std::nullopt;
+    if (!partition || !index)
+      throw bad_input("positions must be a list of partitions with their next entry, such as 0=17,1=250");
+    positions[partition_id{*partition}] = log_index{*index};
+  }
+  return positions;
+}
+
+api_response renew_archive(const http_services& services, const api_request& request) {
+  find_archive(services, request, request.path.at(0))->renew(parse_positions(request.body.text("positions")));
+  return report_backup(services, request);
+}
+
+api_response send_archive_log(const http_services& services, const api_request& request) {
+  find_archive(services, request, request.path.at(1));
+  return send_log(services, request);
+}
+
+// -- the table --------------------------------------------------------------------------------------------------------
+
+constexpr builtin_route backup_route(std::string_view method, std::string_view path,
+                                     decltype(builtin_route::handler) handler, std::string_view fields,
+                                     std::string_view result, std::string_view summary) {
+  return {method, path, access_level::administer, handler_kind::copy, handler, fields, result, summary, true};
+}
+
+constexpr builtin_route periodic(builtin_route route) {
+  route.is_periodic = true;
+  return route;
 }
 
 constexpr builtin_route backup_table[] = {
-  backup_route("/v1/hold", open_hold, "", "text/plain",
+  backup_route("GET", "/v1/hold", open_hold, "", "text/plain",
                "Opens a hold, which retains entries until the connection ends"),
-  {"GET", "/v1/partitions/{id}/log", access_level::read, handler_kind::copy, send_log,
-   "from:number until:number follow:number hold:number", "application/x-ndjson",
-   "The committed entries, one in each line"},
-  backup_route("/v1/partitions/{id}/state", send_state, "hold:number", "application/octet-stream",
+  {.method = "GET",
+   .path = "/v1/partitions/{id}/log",
+   .permission = access_level::read,
+   .kind = handler_kind::copy,
+   .handler = send_log,
+   .fields = "from:number until:number follow:number hold:number salvage:number",
+   .result = "application/x-ndjson",
+   .summary = "The committed entries, one in each line",
+   .allows_backup = true},
+  backup_route("GET", "/v1/partitions/{id}/state", send_state, "hold:number salvage:number", "application/octet-stream",
                "The state of a partition"),
-  backup_route("/v1/partitions/{id}/digest", show_digest, "at:number", "Digest", "Digests of the state after an entry"),
+  backup_route("GET", "/v1/partitions/{id}/digest", show_digest, "at:number", "Digest",
+               "Digests of the state after an entry"),
+  backup_route("POST", "/v1/backups", report_backup, "time_ms:number", "text/plain",
+               "Records the time of a complete backup for the metrics"),
+  backup_route("POST", "/v1/archives", open_archive, "name:text", "text/plain",
+               "Opens an archive, which retains entries for ten minutes"),
+  periodic(backup_route("POST", "/v1/archives/{name}", renew_archive, "positions:text time_ms:number", "text/plain",
+                        "Renews an archive, and releases the entries before its positions")),
+  periodic(backup_route("GET", "/v1/partitions/{id}/archives/{name}", send_archive_log,
+                        "from:number until:number follow:number", "application/x-ndjson",
+                        "The committed entries, for an open archive")),
 };
 
 } // namespace

@@ -12,6 +12,9 @@ using reply_ptr = std::shared_ptr<http_reply>;
 /// Allowance for the body outside its payloads. Base64 adds a third to the payloads.
 constexpr std::size_t body_slack_bytes = std::size_t{64} << 10;
 
+/// Enough for the position of an archive in each of 65,536 partitions.
+constexpr std::size_t positions_bytes_max = std::size_t{3} << 20;
+
 /// Streams a body of unknown length. Each chunk is read only after the previous one was sent.
 struct chunk_sender {
   blocking_pool& pool;
@@ -115,7 +118,10 @@ served_route to_served_route(const builtin_route& builtin, const http_services* 
                    }};
   if (builtin.fields.find("payload") != std::string_view::npos)
     route.body_bytes_max = config.payload_bytes_max / 3 * 4 + body_slack_bytes;
-  route.is_audited = builtin.kind == handler_kind::copy;
+  if (builtin.fields.find("positions") != std::string_view::npos)
+    route.body_bytes_max = positions_bytes_max;
+  route.is_audited = builtin.kind == handler_kind::copy && !builtin.is_periodic;
+  route.allows_backup = builtin.allows_backup;
   auto pool = [kind = builtin.kind, services](const http_request& request) {
     return pool_for(services->pools, kind, request);
   };

@@ -52,12 +52,16 @@ struct http_pools {
   void finish();
 };
 
+class archive_lease;
+
 /// The port's active copies and holds. Thread-safe.
 struct copy_registry {
   admission_ptr admission;
-  std::mutex mutex; ///< Guards `holds`.
+  std::mutex mutex; ///< Guards `holds` and `archives`.
   /// Actors that retain entries between a client's copies, by hold number.
   std::map<std::uint64_t, caf::actor> holds;
+  /// By credential and name. Each is owned by its actor, and so ends with its lease.
+  std::map<std::pair<std::string, std::string>, std::weak_ptr<archive_lease>> archives;
 };
 
 struct http_services {
@@ -110,6 +114,8 @@ struct builtin_route {
   std::string_view fields; ///< Body fields, or query parameters for GET, in the notation of schemas.hpp.
   std::string_view result; ///< JSON response type in the same notation, or another media type.
   std::string_view summary;
+  bool allows_backup = false; ///< See `http_route::allows_backup`.
+  bool is_periodic = false;   ///< True if an archive calls it every second, so that audit lines would drown all others.
 };
 
 std::span<const builtin_route> status_routes();

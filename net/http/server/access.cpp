@@ -88,7 +88,8 @@ void check_access(request_head& head, const http_route& route, const access_rule
     request.sender = {"*foreign page", proof.address}; // a link to the console, or a probe under any host name
     return;
   }
-  if (!rejected && route.permission != access_level::none) {
+  auto is_backup = is_known && route.allows_backup && found.sender.backs_up;
+  if (!rejected && route.permission != access_level::none && !is_backup) {
     auto reason = is_known ? missing_permission(found.sender, route.permission, route.checks_keys, route.checks_actors)
                            : found.problem;
     if (!reason.empty())
@@ -106,7 +107,8 @@ void check_access(request_head& head, const http_route& route, const access_rule
 }
 
 bool needs_audit(const http_route& route) noexcept {
-  return route.is_audited || (route.permission == access_level::administer && route.method != "GET");
+  auto is_change = route.permission == access_level::administer && route.method != "GET" && !route.allows_backup;
+  return route.is_audited || is_change;
 }
 
 // -- admitted requests ------------------------------------------------------------------------------------------------

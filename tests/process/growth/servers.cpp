@@ -90,7 +90,8 @@ void servers::replace_disk(std::size_t node) {
 }
 
 void servers::restore(const std::string& backup) {
-  ctl({"backup", "restore", backup, list_of(1), "--data-dir", data_of(0)});
+  ctl({"backup", "restore", backup, "--node-name=" + name_of(0), "--initial-members=" + list_of(1), "--data-dir",
+       data_of(0)});
 }
 
 void servers::remove() {

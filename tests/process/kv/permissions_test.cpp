@@ -2,6 +2,7 @@
 #define CAF_SUITE http_permissions
 #include <caf/test/unit_test.hpp>
 
+#include <regex>
 #include <set>
 
 #include "actors/durable/admin/queries.hpp"
@@ -100,6 +101,10 @@ const route_rows library_rows{
   {"GET /v1/hold", administers, trait::audited},
   {"GET /v1/partitions/{id}/state", administers, trait::audited},
   {"GET /v1/partitions/{id}/digest", administers, trait::audited},
+  {"POST /v1/backups", administers, trait::audited},
+  {"POST /v1/archives", administers, trait::audited},
+  {"POST /v1/archives/{name}", administers},
+  {"GET /v1/partitions/{id}/archives/{name}", administers},
   {"POST /v1/partitions", administers, trait::audited},
   {"POST /v1/partitions/{id}/remove", administers, trait::audited},
   {"POST /v1/partitions/{id}/split", administers, trait::audited},
@@ -164,6 +169,7 @@ struct caller_row {
   std::string prefix = {};
   std::string actor = {};
   bool inspects = false;
+  bool backs_up = false;
 
   /// Returns the status of the rejection. 0: the request is allowed.
   [[nodiscard]] int rejection_at(const route_row& row) const {
@@ -171,6 +177,9 @@ struct caller_row {
       return 0;
     if (!permission)
       return 401;
+    static const std::regex copy_route{".*/(hold|log|state|digest|backups|archives.*)"};
+    if (backs_up && std::regex_match(row.route, copy_route))
+      return 0;
     if (!actor.empty() && row.permission != monitors && row.route.find("/v1/actor") == std::string::npos)
       return 403;
     if (row.is == trait::inspecting && !inspects && permission != administers)
@@ -204,6 +213,7 @@ struct permissions_fixture {
     {"shop", {test::token_of("shop")}, writes, "shop/"},
     {"teller", {test::token_of("teller")}, writes, "", "tally/a*", true},
     {"support", {test::token_of("support")}, reads, "", "", true},
+    {"nightly", {test::token_of("nightly")}, monitors, "", "", false, true},
     {"writer", {test::token_of("writer")}, writes},
     {"admin", {{}, &admin}, administers},
   };
@@ -222,7 +232,7 @@ struct permissions_fixture {
     for (const auto& x : callers)
       if (x.permission && !x.shows.secret.empty())
         lines +=
-          test::credential_line(x.name, std::string{to_string(*x.permission)}, x.shows.secret,
+          test::credential_line(x.name, x.backs_up ? "backup" : std::string{to_string(*x.permission)}, x.shows.secret,
                                 (x.prefix.empty() ? "" : "prefix=" + x.prefix)
                                   + (x.actor.empty() ? "" : " actor=" + x.actor) + (x.inspects ? " inspect" : ""));
     settings.node_id = 7;

@@ -236,7 +236,8 @@ void life::restore(const std::string& backup, const std::vector<kv::revision>& a
   auto restored = make_servers(run_, 1, nullptr);
   try {
     auto member = cluster::name_of(0) + "@" + to_string(restored->raft_address(0));
-    steps_.require({"backup", "restore", backup, member, "--data-dir", restored->data_dir(0)});
+    steps_.require({"backup", "restore", backup, "--node-name=" + cluster::name_of(0), "--initial-members=" + member,
+                    "--data-dir", restored->data_dir(0)});
     restored->start(0);
     watch_.await("the restored node is ready", [&] {
       if (!restored->process(0).alive())

@@ -207,6 +207,11 @@ named_samples samples(caf::actor_system& system) {
   all["map_command_restore"] = sample_of(
     map_command{map_restore{{raft_id{3}, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {}}, 77}},
     decode_map_command);
+  const member_info restored_member{raft_id{4}, {"other", 2}, {}, member_role::learner, {}, false, "n4", {}};
+  all["map_command_restore_3"] =
+    sample_of(map_command{map_restore{restored_member, 77, {restored_member}, 3}}, decode_map_command);
+  all["node_request_restored_bootstrap"] =
+    sample_of(node_request{bootstrap_request{{raft_id{1}}, {}, 5, {"host:1"}, "backup"}}, decode_node_request);
   all["node_request_export"] =
     sample_of(node_request{range_export{moving, 3, text("after k17"), 512 << 10}}, decode_node_request);
   all["node_request_forwarded"] =

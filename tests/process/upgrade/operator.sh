@@ -82,7 +82,7 @@ check_counted_session() {
 check_old_backup_fails() {
   fails old backup create unverified
   for ctl in old new; do fails $ctl backup check unverified; done
-  fails new backup restore unverified n1@127.0.0.1:7100 --data-dir unrestored
+  fails new backup restore unverified --node-name n1 --initial-members n1@127.0.0.1:7100 --data-dir unrestored
 }
 
 put_once() { $1 put load-$1-$2/key x --if-absent --idempotency-key $2; }

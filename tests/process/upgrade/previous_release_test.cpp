@@ -120,7 +120,7 @@ struct deployment : cluster {
   void restore(const deployment& source) {
     run("find '" + source.scratch().path()
         + "' -mindepth 1 -maxdepth 1 -regex '.*/[a-z]*' -exec cp -r -t . {} +\n"
-          "new backup check backup; new backup restore backup n1@"
+          "new backup check backup; new backup restore backup --node-name n1 --initial-members n1@"
         + to_string(raft_address(0)) + " --data-dir " + data_dir(0));
     launch_all(program(0));
     start(add_node());

@@ -105,7 +105,8 @@ std::vector<map_command> commands() {
           map_prefer_leader{partition_id{2}, {three, {}}},
           map_restore{{three, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 79},
           map_pause{},
-          map_set_metadata{"key", {7, bytes{"value"}}}};
+          map_set_metadata{"key", {7, bytes{"value"}}},
+          map_finalize{}};
 }
 
 template <class T>

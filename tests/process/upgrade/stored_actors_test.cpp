@@ -374,8 +374,9 @@ void check_journals(clerk_node& node) {
 
 void restore_clerks(const temporary_directory& scratch) {
   unpack_archive("actors-backup-2", scratch / "backup");
-  run_to_success({ctl_path(), "backup", "restore", scratch / "backup",
-                  fmt::format("n1@{}:{}", own_address(), next_port()), "--data-dir", scratch / "data"});
+  run_to_success({ctl_path(), "backup", "restore", scratch / "backup", "--node-name=n1",
+                  fmt::format("--initial-members=n1@{}:{}", own_address(), next_port()), "--data-dir",
+                  scratch / "data"});
 }
 
 void resume_restored(clerk_node& node) {

@@ -218,8 +218,10 @@ CAF_TEST(a stored backup becomes a cluster) {
   for (const std::string name : {"backup-1", "backup-2"}) {
     cluster server{store_servers(1, 2)};
     unpack_archive(name, server.scratch() / "backup");
-    run_script(server, "kommanderctl backup check backup && kommanderctl backup restore backup n1@"
-                         + to_string(server.raft_address(0)) + " --data-dir " + server.data_dir(0));
+    run_script(
+      server,
+      "kommanderctl backup check backup && kommanderctl backup restore backup --node-name n1 --initial-members n1@"
+        + to_string(server.raft_address(0)) + " --data-dir " + server.data_dir(0));
     check_keys(server);
   }
 }

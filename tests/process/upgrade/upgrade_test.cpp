@@ -76,6 +76,16 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     change_release(servers, user, 2, next);
     CAF_CHECK(await_formats(user, {4, 4, 4}));
 
+    // The way back stays open after the last restart.
+    CAF_CHECK(eventually([&] { return run_ctl(servers, {0}, {"health"}).says("[upgrade_not_finalized]"); }));
+    change_release(servers, user, 1, present);
+    CAF_CHECK(await_formats(user, {3, 4, 4}));
+    CAF_CHECK(run_ctl(servers, {0}, {"upgrade", "finalize", "--yes"}).says("n2 still has an older release"));
+    change_release(servers, user, 1, next);
+    CAF_CHECK(await_formats(user, {4, 4, 4}));
+    CAF_CHECK(run_ctl(servers, {0}, {"upgrade", "finalize", "--yes"}).end == ending{});
+    CAF_CHECK(eventually([&] { return contains(servers.output_of(1), "now uses format 4"); }));
+
     // From now on the new entry can be written, and a downgrade is impossible.
     CAF_CHECK_EQUAL(user.change(1, prefer_zone("next")).reason, "");
     for (std::size_t i = 0; i < servers.size(); ++i)

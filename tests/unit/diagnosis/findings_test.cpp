@@ -32,7 +32,7 @@ CAF_TEST(a lost majority names its partitions and members and the fitting remedy
   CAF_CHECK(!x.judged().takes_writes());
   x.kill(3); // half of the voters is no majority, although n1 still believes that it leads
   CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and take no writes: n3 and n4 do not respond."));
-  CAF_CHECK(x.says(no_majority, "kommanderctl disk recover") && !x.says(no_majority, "--force"));
+  CAF_CHECK(x.says(no_majority, "kommanderctl backup salvage") && !x.says(no_majority, "--force"));
   x.map.partitions[1].state = partition_state::removed;
   CAF_CHECK(!x.says(no_majority, "Partition 2"));
 }

@@ -5,6 +5,7 @@
 
 #include "actors/caf/copy_messages.hpp"
 #include "actors/common/entry_line.hpp"
+#include "kommander/backup.hpp"
 #include "tests/support/linearizability/checker.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/durable/bank_actors.hpp"
@@ -328,7 +329,73 @@ public:
     must(seal_backup(directory, time, must(call(1, get_status{})).machine_name));
   }
 
+  /// Archives as `kommanderctl backup follow` does, through splits and merges. Returns some times worth restoring.
+  std::vector<std::uint64_t> archive(const std::string& directory) {
+    network->set_faults({0, 0.1, 0.1, 0ms, 30ms});
+    load(10, 30ms);
+    backup_writer writer{directory, must(call(1, get_status{})).machine_name};
+    copy_state_of(system_partition, directory);
+    must(writer.add_state(system_partition));
+    for (auto id : writer.open_partitions()) {
+      copy_state_of(id, directory);
+      must(writer.add_state(id));
+    }
+    auto first = extend(writer);
+    auto holder = system->spawn([]() -> caf::behavior { return {[](const end_copy&) {}}; });
+    for (auto round = 0; round < 3; ++round) {
+      for (auto number : up()) // a merged partition waits for its readers
+        for (const auto& each : owners())
+          caf::anon_send(caf::actor_cast<copy_source>(node(number)),
+                         retain_for_client{each.id, {}, holder, {"archive"}});
+      advance_clock(any_of(up()), 1ms * draw(300));
+      change_cluster();
+      for (auto i = 0; i < 12; ++i) {
+        load(1, 60ms);
+        advance_clock(any_of(up()), 1ms * draw(50));
+      }
+      await_partitions();
+      extend(writer);
+      writer = must(backup_writer::reopen(directory));
+    }
+    auto last = extend(writer);
+    caf::anon_send_exit(holder, caf::exit_reason::user_shutdown);
+    count_changes();
+    std::vector times{first + draw(last - first)};
+    for (auto i = 0; i < 3 && !step_times_.empty(); ++i)
+      times.push_back(std::clamp(any_of(step_times_) - draw(2), first, last));
+    return times;
+  }
+
 private:
+  /// Returns the new end of the archive.
+  std::uint64_t extend(backup_writer& writer) {
+    std::uint64_t time = 0;
+    for (auto number : up())
+      time = std::max(time, must(call(number, get_clock{})).now().milliseconds());
+    load(3, 60ms);
+    run_for(2s); // all clocks pass that time
+    append_log(writer, system_partition, time);
+    for (auto id : writer.open_partitions())
+      append_log(writer, id, writer.map().was_removed(id) ? UINT64_MAX : time);
+    must(writer.seal(time));
+    return time;
+  }
+
+  void append_log(backup_writer& writer, partition_id id, std::uint64_t until) {
+    for (auto number : up()) {
+      auto source = caf::actor_cast<copy_source>(node(number));
+      auto part = await(ask<log_part>(source, copy_log{id, 2, writer.next_index(id), std::size_t{4} << 20, false}));
+      for (const auto& each : part.entries) {
+        if (each.time.milliseconds() > until)
+          break;
+        if (each.kind == entry_kind::control)
+          step_times_.push_back(each.time.milliseconds());
+        auto line = to_line(each);
+        must(writer.append(id, std::string_view{line}.substr(0, line.size() - 1)));
+      }
+    }
+  }
+
   copy_source source_of(partition_id partition) {
     return caf::actor_cast<copy_source>(node(leader_of(partition)));
   }
@@ -358,7 +425,40 @@ private:
     }
     caf::anon_send(source, end_copy{partition, 2});
   }
+
+  std::vector<std::uint64_t> step_times_; ///< Of the archived steps of splits, merges and moves.
 };
+
+/// Restores one to four nodes, and lets them finish the open work.
+void check_restored(const backup_source& source, const std::vector<std::string>& names, std::uint64_t seed,
+                    bank_stats& sum) {
+  std::vector<node_info> members;
+  for (std::uint64_t number = 1; number <= 1 + seed % 4; ++number)
+    members.push_back(
+      {raft_id{number}, {"127.0.0.1", static_cast<std::uint16_t>(7000 + number)}, "n" + std::to_string(number)});
+  std::vector<wal_factory> logs;
+  for (const auto& member : members) {
+    auto report = must(restore_offline(logs.emplace_back(memory_wal()), {source, member.id, members}));
+    if (&member != &members.front())
+      continue;
+    sum["earlier cuts"] += source.until != 0 && report.milliseconds < source.until ? 1 : 0;
+    for (const auto& each : report.map.operations)
+      sum["cuts in phase " + std::string{to_string(each.phase)}] += is_over(each.phase) ? 0 : 1;
+  }
+  auto log_of = [&](std::size_t number) { return logs.at(number - 1); };
+  bank_cluster restored{{.nodes = members.size(), .seed = ~seed, .log = log_of}, 6s, sum};
+  restored.has_jumped = true;
+  restored.names = names;
+  restored.await_partitions();
+  auto early = code_of(restored.call<account>(names.front(), credit{}));
+  expect(early == status::suspended, "a request to the paused cluster gives " + std::string{to_string(early)});
+  must(restored.repair({.actor = {}, .kind = repair_kind::resume_cluster}));
+  auto all = restored.close_books();
+  check_money(names, all);
+  restored.check_replicas();
+  for (const auto& each : all)
+    sum["orders in backups"] += each.orders.size();
+}
 
 } // namespace
 
@@ -382,21 +482,20 @@ void run_bank_backup(std::uint64_t seed, bank_stats& sum) {
     old.back_up(directory.path());
     names = old.names;
   }
-  auto log = memory_wal();
-  node_info first{raft_id{1}, {"127.0.0.1", 7001}};
-  first.name = "n1";
-  must(restore_offline(log, {directory.path(), first}));
-  bank::bank_cluster restored{{.nodes = 1, .seed = ~seed, .log = [&](std::size_t) { return log; }}, 6s, sum};
-  restored.has_jumped = true;
-  restored.names = names;
-  restored.await_partitions();
-  auto early = code_of(restored.call<bank::account>(names.front(), bank::credit{}));
-  expect(early == status::suspended, "a request to the paused cluster gives " + std::string{to_string(early)});
-  must(restored.repair({.actor = {}, .kind = repair_kind::resume_cluster}));
-  auto all = restored.close_books();
-  bank::check_money(names, all);
-  for (const auto& each : all)
-    sum["orders in backups"] += each.orders.size();
+  bank::check_restored({directory.path()}, names, seed, sum);
+}
+
+void run_bank_archive(std::uint64_t seed, bank_stats& sum) {
+  test::temporary_directory directory{true};
+  std::vector<std::string> names;
+  std::vector<std::uint64_t> times;
+  {
+    bank::copied_bank old{seed, sum};
+    times = old.archive(directory.path());
+    names = old.names;
+  }
+  for (auto time : times)
+    bank::check_restored({directory.path(), time}, names, seed + time % 1000, sum);
 }
 
 } // namespace durable_test

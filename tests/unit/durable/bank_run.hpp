@@ -19,6 +19,9 @@ void run_bank_with_operator(std::uint64_t seed, bank_stats& sum);
 /// A backup under load with skewed clocks. Then the checks in a cluster that is restored from it.
 void run_bank_backup(std::uint64_t seed, bank_stats& sum);
 
+/// Archives the bank through splits and merges with skewed clocks, and restores it to several times.
+void run_bank_archive(std::uint64_t seed, bank_stats& sum);
+
 /// Workflows, effects, waits and watches under the same faults. Then the orders must agree with the provider's books.
 void run_orders(std::uint64_t seed, bank_stats& sum);
 

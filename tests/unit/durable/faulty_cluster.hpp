@@ -92,6 +92,29 @@ public:
     resolve(true);
   }
 
+  /// Does not wait for the change, and ignores its rejection.
+  void change_cluster() {
+    auto all = owners();
+    if (all.empty())
+      return;
+    auto key_hash = key_hash_of(any_actor());
+    auto at = draw(all.size());
+    change_partitions request = split_partition{all[at].id};
+    for (const auto& each : all)
+      if (each.range.contains(key_hash) && each.range.first != key_hash)
+        request = split_partition{each.id, key_hash};
+    if (auto choice = draw(8); choice == 0) {
+      request = set_replication_factor(static_cast<std::uint32_t>(2 + draw(2)));
+      if (nodes_ == 3 && draw(2) == 0)
+        start_node(nodes_ = add_node());
+    } else if (all.size() > 1 && (choice < 4 || all.size() > 3)) {
+      at = draw(all.size() - 1);
+      auto side = draw(2);
+      request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
+    }
+    ask<change_result>(node(any_of(up())), request);
+  }
+
   void cut_all_power() {
     for (auto number : up())
       cut_power(number);
@@ -144,29 +167,6 @@ private:
     auto known = call(any_of(up()), get_leader{partition});
     return known && known->leader.id && is_up(known->leader.id) ? std::size_t{testing::node_number{known->leader.id}}
                                                                 : any_of(up());
-  }
-
-  /// Does not wait for the change, and ignores its rejection.
-  void change_cluster() {
-    auto all = owners();
-    if (all.empty())
-      return;
-    auto key_hash = key_hash_of(any_actor());
-    auto at = draw(all.size());
-    change_partitions request = split_partition{all[at].id};
-    for (const auto& each : all)
-      if (each.range.contains(key_hash) && each.range.first != key_hash)
-        request = split_partition{each.id, key_hash};
-    if (auto choice = draw(8); choice == 0) {
-      request = set_replication_factor(static_cast<std::uint32_t>(2 + draw(2)));
-      if (nodes_ == 3 && draw(2) == 0)
-        start_node(nodes_ = add_node());
-    } else if (all.size() > 1 && (choice < 4 || all.size() > 3)) {
-      at = draw(all.size() - 1);
-      auto side = draw(2);
-      request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
-    }
-    ask<change_result>(node(any_of(up())), request);
   }
 
   /// Waits for nothing, so that these requests meet running batches and the next fault.

@@ -3,6 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "kommander/backup.hpp"
 #include "kommander/raft.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/system_config.hpp"
@@ -240,7 +241,7 @@ std::uint64_t restore(const std::string& backup, const std::string& directory, c
   CAF_REQUIRE(node.ok());
   node->node.name = node->name;
   std::filesystem::create_directories(directory);
-  auto report = restore_offline(rocksdb_wal(directory + "/log"), {backup, node->node});
+  auto report = restore_offline(rocksdb_wal(directory + "/log"), {{backup}, node->node.id, {node->node}});
   if (!report)
     CAF_FAIL(report.error().message);
   return report->map.roster.members.size();
@@ -261,7 +262,7 @@ struct crafted_backup {
   }
 
   failure_or<backup_report> restore(const wal_factory& log = memory_wal()) const {
-    return restore_offline(log, {directory, {raft_id{1}, {"127.0.0.1", 1}, "n1"}});
+    return restore_offline(log, {{directory}, raft_id{1}, {{raft_id{1}, {"127.0.0.1", 1}, "n1"}}});
   }
 
   /// Writes a manifest with the right digest.
@@ -358,13 +359,22 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
     CAF_CHECK(sealed->partitions.at(1).state); // otherwise the test is only about the log
     old_last = sealed->partitions.at(1).last.value();
   }
-  auto checked = check_backup(backup);
+  auto checked = check_backup({backup});
   CAF_REQUIRE(checked.ok());
   CAF_CHECK(checked->warnings.empty());
 
   // The old data of the state machine are still there, and later than the backup.
-  std::filesystem::create_directories(files / "new1");
-  std::filesystem::copy(files / "old/data", files / "new1/data", std::filesystem::copy_options::recursive);
+  std::filesystem::create_directories(files / "stale");
+  std::filesystem::copy(files / "old/data", files / "stale/data", std::filesystem::copy_options::recursive);
+  restore(backup, files / "stale", "m1@127.0.0.1:4000");
+  {
+    stored_node stale{"m1", files / "stale"};
+    CAF_CHECK(test::eventually([&] {
+      auto replica = call_unchecked(stale.node, get_partition_status{first}, test::timeout);
+      return replica && replica->failure.find("has data of cluster") != std::string::npos;
+    }));
+  }
+
   CAF_CHECK_EQUAL(restore(backup, files / "new1", "m1@127.0.0.1:4000"), 1u);
   may_load = false; // the log is committed before the state machine reports what it holds
   stored_node one{"m1", files / "new1"};
@@ -441,6 +451,7 @@ CAF_TEST(a restored cluster keeps the version of each entry and rejects an older
     auto backup = files / "backup";
     auto write_under = [](stored_node& one, std::uint32_t version) {
       CAF_REQUIRE(test::eventually([&] {
+        std::ignore = call(one.node, finalize_upgrade()); // has no effect until the node has reported its version
         auto barrier = call(one.node, read_barrier{second});
         return barrier && barrier->machine_version == version;
       }));
@@ -477,12 +488,12 @@ CAF_TEST(each damaged or missing file is found) {
     for (std::uint64_t i = 1; i <= 100; ++i)
       CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
     auto time = copy_all(old, backup);
-    auto unfinished = check_backup(backup);
+    auto unfinished = check_backup({backup});
     CAF_REQUIRE(!unfinished);
     CAF_CHECK(unfinished.error().message.find("no complete backup") != std::string::npos);
     CAF_REQUIRE(seal_backup(backup, time).ok());
   }
-  CAF_REQUIRE(check_backup(backup).ok());
+  CAF_REQUIRE(check_backup({backup}).ok());
   std::size_t seen = 0;
   std::vector<std::string> paths;
   for (const auto& file : std::filesystem::directory_iterator{backup})
@@ -494,10 +505,10 @@ CAF_TEST(each damaged or missing file is found) {
     ++seen;
     auto expect_damage = [&](const std::string& damaged) {
       store(path, damaged);
-      auto found = check_backup(backup);
+      auto found = check_backup({backup});
       CAF_REQUIRE(!found);
       CAF_CHECK(found.error().message.find(path) != std::string::npos);
-      auto log = restore_offline(memory_wal(), {backup, {raft_id{1}, {"127.0.0.1", 1}, "n1"}});
+      auto log = restore_offline(memory_wal(), {{backup}, raft_id{1}, {{raft_id{1}, {"127.0.0.1", 1}, "n1"}}});
       CAF_CHECK(!log);
     };
     for (auto at : {std::size_t{0}, content.size() / 2, content.size() - 2}) {
@@ -507,18 +518,18 @@ CAF_TEST(each damaged or missing file is found) {
       expect_damage(content.substr(0, at));
     }
     std::filesystem::remove(path);
-    CAF_CHECK(!check_backup(backup));
+    CAF_CHECK(!check_backup({backup}));
     store(path, content);
   }
   CAF_CHECK(seen >= 4u); // three exported states and the manifest
-  CAF_CHECK(check_backup(backup).ok());
+  CAF_CHECK(check_backup({backup}).ok());
 }
 
 CAF_TEST(a backup is sealed only if its rows match their totals) {
   crafted_backup x{true};
   auto path = state_file_of(x.directory, first);
   auto library = load(path);
-  library.resize(library.size() - check_backup(x.directory)->partitions.at(1).state_bytes);
+  library.resize(library.size() - check_backup({x.directory})->partitions.at(1).state_bytes);
   auto seal = [&](const std::string& data) {
     store(path, library + data);
     return seal_backup(x.directory, x.time);
@@ -579,24 +590,25 @@ CAF_TEST(a manifest with a right digest and wrong content is rejected) {
   const json wrong_values[] = {
     nullptr,          true,          -1, 1.5, UINT64_MAX, "x", "../backup/partition-0.log", "/dev/zero", json::array(),
     json::array({1}), json::object()};
-  for (const auto* field :
-       {"", "/format", "/time_ms", "/files", "/files/0", "/files/0/file", "/files/0/bytes", "/files/0/xxh3"})
+  for (const auto* field : {"", "/format", "/time_ms", "/first_time_ms", "/files", "/files/0", "/files/0/file",
+                            "/files/0/bytes", "/files/0/xxh3"})
     for (const auto& value : wrong_values) {
       auto changed = good;
       changed[json::json_pointer{field}] = value;
       backup.store_manifest(changed);
-      CAF_CHECK(!check_backup(backup.directory) && !backup.restore());
+      if (check_backup({backup.directory}) || backup.restore())
+        CAF_ERROR(field << " may be " << value.dump());
     }
   std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
   store(backup.manifest, R"({"digest":"","backup":)" + deep + "}");
-  CAF_CHECK(!check_backup(backup.directory));
+  CAF_CHECK(!check_backup({backup.directory}));
   backup.store_manifest(good);
-  CAF_REQUIRE(check_backup(backup.directory).ok());
+  CAF_REQUIRE(check_backup({backup.directory}).ok());
   for (const auto& path :
        {backup.manifest, state_file_of(backup.directory, first), log_file_of(backup.directory, first)}) {
     auto content = load(path);
     auto expect_rejection = [&] {
-      CAF_CHECK(!check_backup(backup.directory) && !backup.restore());
+      CAF_CHECK(!check_backup({backup.directory}) && !backup.restore());
       CAF_CHECK(path == backup.manifest || !seal_backup(backup.directory, backup.time));
       std::filesystem::remove(path);
     };
@@ -633,6 +645,72 @@ CAF_TEST(mutated files with a new seal are restored or rejected) {
       store(path, content);
     }
     CAF_CHECK(rejected > 20 && restored > 20);
+  }
+}
+
+CAF_TEST(a restore that does not fit writes nothing) {
+  crafted_backup backup{true};
+  auto disk = make_memory_wal_store();
+  set_space(*disk, 1 << 30, 100);
+  auto rejected = backup.restore(memory_wal(disk));
+  CAF_CHECK(!rejected && rejected.error().code == status::disk_full
+            && rejected.error().message.starts_with("the restore needs"));
+  set_space(*disk, 1 << 30, 1 << 29);
+  CAF_CHECK(backup.restore(memory_wal(disk)).ok());
+}
+
+CAF_TEST(an archive forgets what was appended after its last seal) {
+  crafted_backup backup{true};
+  auto line_of = [&](log_index index, std::uint64_t later_ms) {
+    hlc_timestamp time{(backup.time + later_ms) << hlc_timestamp::counter_bits, 1};
+    auto line = to_line({index, raft_term{1}, time, entry_kind::command, "text", bytes{"x"}});
+    return line.substr(0, line.size() - 1);
+  };
+  auto last_until = [&](std::uint64_t later_ms) {
+    return check_backup({backup.directory, backup.time + later_ms}).value().partitions.at(1).last;
+  };
+  auto base = last_until(0);
+  {
+    auto writer = backup_writer::reopen(backup.directory).value();
+    CAF_CHECK(writer.append(first, line_of(base + 2, 10)).error().code == status::invalid_argument);
+    CAF_REQUIRE(writer.append(first, line_of(base + 1, 10)).ok() && writer.seal(backup.time + 20).ok());
+    CAF_REQUIRE(writer.append(first, line_of(base + 2, 15)).ok());
+  }
+  std::ofstream{log_file_of(backup.directory, first), std::ios::app} << R"({"index":)"; // the crash tears a line
+  CAF_CHECK(last_until(9) == base && last_until(10) == base + 1 && last_until(20) == base + 1);
+  CAF_CHECK(check_backup({backup.directory, backup.time + 21}).error().code == status::invalid_argument);
+  auto writer = backup_writer::reopen(backup.directory).value();
+  CAF_REQUIRE(writer.append(first, line_of(base + 2, 25)).ok() && writer.seal(backup.time + 30).ok());
+  CAF_CHECK(last_until(24) == base + 1 && last_until(30) == base + 2);
+}
+
+CAF_TEST(a restored node that fails at any write of its first start completes the restore later) {
+  crafted_backup backup{true};
+  for (std::uint64_t writes = 0;; ++writes) {
+    auto disk = make_memory_wal_store();
+    CAF_REQUIRE(backup.restore(memory_wal(disk)).ok());
+    test::middleman_config config;
+    caf::actor_system system{config};
+    auto settings = raft_config::quick();
+    settings.node_id = 1;
+    auto start = [&] {
+      return spawn_raft(system, settings, {memory_wal(disk), middleman_transport()}, test::spawn_map<journal>(system));
+    };
+    fail_writes(*disk, writes, "the machine has failed");
+    auto node = start();
+    auto has_started = node.ok();
+    if (has_started)
+      std::ignore = call(*node, stop{});
+    heal(*disk);
+    node = start();
+    CAF_REQUIRE(node.ok());
+    CAF_CHECK(test::eventually([&] {
+      auto found = call(*node, query{first, bytes{"text"}});
+      return found && found->response.view() == numbers(5);
+    }));
+    CAF_CHECK(call(*node, stop{}).ok());
+    if (has_started)
+      break;
   }
 }
 

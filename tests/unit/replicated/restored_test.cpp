@@ -100,6 +100,26 @@ CAF_TEST(a restored map has one member with all partitions) {
   }
 }
 
+CAF_TEST(a restored map spreads its replicas regardless of the disks) {
+  auto restore_on = [](std::vector<std::uint64_t> disks) {
+    std::vector<member_info> members;
+    for (std::uint64_t number = 1; auto disk : disks)
+      members.push_back(member(disk << 32 | number++));
+    std::ranges::sort(members, {}, &member_info::id);
+    auto map = three_members(2);
+    CAF_REQUIRE(
+      map.apply(log_index{}, map_restore{members.front(), 5, {members.begin() + 1, members.end()}, 3}).changed);
+    std::vector<std::vector<raft_id>> placements;
+    for (const auto& partition : map.map().partitions)
+      placements.push_back(without_disks(partition.placement.replicas));
+    return placements;
+  };
+  auto placements = restore_on({0, 0, 0, 0});
+  CAF_CHECK(placements == restore_on({9, 2, 7, 1}));
+  CAF_CHECK((placements.at(0) == std::vector{raft_id{1}, raft_id{2}}));
+  CAF_CHECK((placements.at(1) == std::vector{raft_id{3}, raft_id{4}}));
+}
+
 CAF_TEST(a map with an operation in progress is not restored) {
   auto map = three_members(0);
   CAF_REQUIRE(map.apply(log_index{2}, map_begin_operation{operation_kind::split, partition_id{1}, {}, true}).code

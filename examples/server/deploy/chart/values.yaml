@@ -16,6 +16,18 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
 
+# A job that takes backups, and a restore at installation. Their commands run in bash.
+backup:
+  schedule: "" # such as "0 3 * * *". Default: no job
+  command: kommanderctl backup create "/backup/$(date -u +%Y%m%dT%H%M%SZ)"
+  claim: "" # an existing PersistentVolumeClaim, mounted at /backup
+  image: "" # with kommanderctl and the tools of your commands. Default: `ctlImage`
+  env: []
+restore:
+  directory: "" # a backup or an archive below /backup
+  command: "" # or a command that writes a backup to standard output
+  until: "" # default: the latest time
+
 # These cannot change after the installation.
 clusterId: "" # the name of the directory of `kommanderctl init`. Default: the release name
 storage:

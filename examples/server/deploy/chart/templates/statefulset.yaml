@@ -1,3 +1,7 @@
+{{- $restores := or .Values.restore.directory .Values.restore.command }}
+{{- if and .Values.restore.directory (not .Values.backup.claim) }}
+  {{- fail "restore.directory is set, but backup.claim is empty: name the claim that has the backup" }}
+{{- end }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -22,6 +26,32 @@ spec:
       labels: {app: {{ .Release.Name }}}
     spec:
       {{- tpl (toYaml .Values.pod) . | nindent 6 }}
+      {{- if $restores }}
+      initContainers:
+        - name: restore
+          image: {{ .Values.backup.image | default .Values.ctlImage | default .Values.image | quote }}
+          command: [bash, -euo, pipefail, -c, {{ .Files.Get "restore.sh" | quote }}]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: MEMBERS, valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-members, key: members}}}
+            - {name: DIRECTORY, value: {{ .Values.restore.directory | quote }}}
+            - {name: COMMAND, value: {{ .Values.restore.command | quote }}}
+            - {name: UNTIL, value: {{ .Values.restore.until | quote }}}
+            - {name: KOMMANDER_NODES, value: "{{ .Release.Name }}-client:7101"}
+            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/$(POD).conf}
+            {{- range .Values.backup.env }}
+            - {{ toJson . }}
+            {{- end }}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kommander}
+            - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+            {{- if .Values.restore.directory }}
+            - {name: backup, mountPath: /backup, readOnly: true}
+            {{- end }}
+      {{- end }}
       containers:
         - name: server
           image: {{ required "image is empty: name the image of the server or your application with --set image=..." .Values.image | quote }}
@@ -79,6 +109,9 @@ spec:
       volumes:
         - {name: certificates, secret: {secretName: {{ .Release.Name }}-certificates, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
+        {{- if .Values.restore.directory }}
+        - {name: backup, persistentVolumeClaim: {claimName: {{ .Values.backup.claim | quote }}, readOnly: true}}
+        {{- end }}
   # Claims outlive their pods and the release, so a mistaken scale-down or uninstall loses no data.
   volumeClaimTemplates:
     - metadata:

@@ -1,0 +1,202 @@
+// `backup salvage`: a backup from the surviving replicas of a cluster that has lost majorities.
+// See examples/server/handbook/disaster-recovery.md.
+#include "backup_copier.hpp"
+#include "commands.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <future>
+#include <iostream>
+
+namespace ctl {
+
+using namespace kommander;
+
+namespace {
+
+/// A status of many partitions takes longer than other requests.
+constexpr std::chrono::seconds survey_timeout{10};
+
+struct surviving_replica {
+  raft_id node;
+  partition_status status;
+};
+
+/// What the running nodes have of one partition.
+struct survivors {
+  /// The best log first. By Raft's election restriction (section 5.4.1), it has every committed entry that any has.
+  std::vector<surviving_replica> replicas;
+
+  /// True if no acknowledged entry can be missing.
+  [[nodiscard]] bool has_majority() const {
+    auto is_majority = [&](const std::vector<raft_id>& voters) {
+      auto counts = [&](const surviving_replica& x) {
+        return x.status.votes && !x.status.quarantined && std::ranges::count(without_disks(voters), x.node) > 0;
+      };
+      return 2 * std::ranges::count_if(replicas, counts) > std::ssize(voters);
+    };
+    const auto& best = replicas.front().status;
+    return is_majority(best.voters) && (best.former_voters.empty() || is_majority(best.former_voters));
+  }
+
+  /// True if it may still take writes.
+  [[nodiscard]] bool is_running() const {
+    return has_majority()
+           && std::ranges::any_of(replicas, [](const auto& x) { return x.status.role == raft_role::leader; });
+  }
+
+  [[nodiscard]] std::vector<raft_id> nodes() const {
+    std::vector<raft_id> all;
+    for (const auto& replica : replicas)
+      all.push_back(replica.node);
+    return all;
+  }
+};
+
+class salvage {
+public:
+  explicit salvage(const options& opts) : opts_{opts} {}
+
+  backup_report run() {
+    auto status = copier_.refresh();
+    survey(status.random_cluster_id);
+    open_backup backup{opts_.directory, {opts_.directory, status.machine_name}};
+    backup.milliseconds = clock_ms_;
+    copy_base(backup, system_partition);
+    // Each copy may move the time of the backup, and the map at that time may have further partitions.
+    for (auto has_new_partitions = true; has_new_partitions;) {
+      copy_running_log(backup, system_partition);
+      has_new_partitions = false;
+      for (auto id : backup.writer.open_partitions())
+        if (!copied_.contains(id)) {
+          copy_base(backup, id);
+          has_new_partitions = true;
+        }
+    }
+    for (auto id : backup.writer.open_partitions())
+      copy_running_log(backup, id);
+    copier_.status_line.show("verifying");
+    value_or_exit(backup.writer.seal_salvage(backup.milliseconds, incomplete_, opts_.prefers_latest));
+    copier_.status_line.end();
+    auto report = backup.writer.report();
+    describe_losses(backup, report);
+    return report;
+  }
+
+private:
+  void survey(const std::string& cluster_id) {
+    if (cluster_id.empty())
+      throw rejection("the nodes run release 0.10: start the survivors on this release first");
+    auto roster = cluster_.members().roster;
+    std::vector<std::future<failure_or<node_status>>> pending;
+    for (const auto& member : roster.members)
+      pending.push_back(std::async(std::launch::async, [this, id = member.id]() -> failure_or<node_status> {
+        auto node = cluster_.node_if_known(id);
+        return node ? cluster_.ask(*node, get_status{}, survey_timeout) : node.error();
+      }));
+    for (std::size_t i = 0; const auto& member : roster.members) {
+      auto status = pending[i++].get();
+      if (!status || status->random_cluster_id != cluster_id || status->superseded) {
+        missing_.push_back(cluster_.name_of(member.id));
+        continue;
+      }
+      clock_ms_ = std::max(clock_ms_, status->clock.milliseconds());
+      for (const auto& replica : status->partitions)
+        if (replica.code == status::success && replica.last)
+          found_[replica.partition].replicas.push_back({member.id, replica});
+    }
+    for (auto& [id, partition] : found_)
+      std::ranges::stable_sort(partition.replicas, std::greater{}, [](const surviving_replica& x) {
+        return std::pair{x.status.last_term, x.status.last};
+      });
+  }
+
+  const survivors& survivors_of(partition_id id) {
+    if (!found_.contains(id))
+      throw rejection(
+        fmt::format("no running node has a replica of partition {}. Start all nodes that still have their "
+                    "disk, with their client and HTTP ports. Otherwise restore a backup",
+                    id.value()));
+    return found_.at(id);
+  }
+
+  /// Copies the state, and the log of a partition that has stopped. A whole log is better than a state, because it also
+  /// has all earlier times.
+  void copy_base(open_backup& backup, partition_id id) {
+    show_progress(backup);
+    const auto& partition = survivors_of(id);
+    auto has_whole_log = [](const surviving_replica& x) { return x.status.first == log_index{1}; };
+    auto needs_state = partition.is_running() ? std::ranges::none_of(partition.replicas, has_whole_log)
+                                              : !has_whole_log(partition.replicas.front());
+    if (needs_state)
+      copier_.copy_state(backup, id, partition.nodes(), "&salvage=1");
+    copied_.insert(id);
+    if (partition.is_running())
+      return;
+    // Only committed entries show how far it is complete: a later leader may have replaced the others.
+    std::vector best{partition.replicas.front().node};
+    copier_.retry([&] { copier_.copy_log(backup, id, best, "follow=0"); });
+    if (!partition.has_majority())
+      incomplete_[id] = backup.writer.last_time(id);
+    copier_.retry([&] { copier_.copy_log(backup, id, best, "follow=0&salvage=1"); });
+    backup.milliseconds = std::max(backup.milliseconds, backup.writer.last_time(id));
+  }
+
+  /// A partition with a leader may still take writes, so that leader must confirm the time.
+  void copy_running_log(open_backup& backup, partition_id id) {
+    if (const auto& partition = survivors_of(id); partition.is_running())
+      copier_.retry(
+        [&] { copier_.copy_log(backup, id, partition.nodes(), "until=" + std::to_string(backup.milliseconds)); });
+  }
+
+  void show_progress(const open_backup& backup) {
+    if (auto total = backup.writer.open_partitions().size() + 1; total > 1)
+      copier_.status_line.show(
+        fmt::format("copying {}: {} %", pluralize(total, "partition"), 100 * copied_.size() / total));
+  }
+
+  void describe_losses(const open_backup& backup, backup_report& report) {
+    auto& warnings = report.warnings;
+    if (!missing_.empty())
+      warnings.push_back("Nothing was taken from " + join_names(missing_)
+                         + ". If one of them still has its disk, start it, and salvage again");
+    for (const auto& [id, committed_ms] : incomplete_)
+      warnings.push_back(fmt::format("Partition {} comes from {}, and ends at {}. Any later writes to it are lost",
+                                     id.value(), cluster_.name_of(found_.at(id).replicas.front().node),
+                                     format_precise_time(backup.writer.last_time(id))));
+    std::uint64_t dropped = 0;
+    for (const auto& each : report.partitions)
+      dropped += backup.writer.next_index(each.partition).value() - 1 - each.last.value();
+    if (dropped > 0)
+      warnings.push_back(fmt::format("This consistent backup leaves out {} later {} that survived. To keep them, and "
+                                     "accept an inconsistent backup, add --latest",
+                                     dropped, dropped == 1 ? "entry" : "entries"));
+  }
+
+  const options& opts_;
+  session cluster_{opts_.connection};
+  backup_copier copier_{cluster_, opts_};
+  std::map<partition_id, survivors> found_;
+  std::set<partition_id> copied_; ///< Partitions that have their state, or need none.
+  /// Those without a majority, with the time of their last committed entry.
+  std::map<partition_id, std::uint64_t> incomplete_;
+  std::vector<std::string> missing_; ///< Names of the members that contribute nothing.
+  std::uint64_t clock_ms_ = 0;       ///< Latest clock of the survivors.
+};
+
+} // namespace
+
+void salvage_cluster(const options& opts) {
+  create_backup_directory(opts.directory);
+  try {
+    auto report = salvage{opts}.run();
+    print_report(opts, report,
+                 fmt::format("{} backup of {} in {}.", report.doubt ? "Inconsistent" : "Consistent",
+                             format_precise_time(report.milliseconds), opts.directory));
+  } catch (const copy_failure& failed) {
+    throw rejection("no backup: " + failed.text());
+  }
+}
+
+} // namespace ctl
