@@ -53,12 +53,15 @@ struct envelope {
   /// 0 before rules version 3.
   std::uint64_t first_number = 0;
   bool is_cancellation = false; ///< True if the sender no longer waits for the read `ask`. The message has no payload.
+  /// True if the sender wants to know whether `ask` has survived a salvage. With an outcome: it has not. No payload either.
+  bool is_probe = false;
 
   [[nodiscard]] call_outcome effective_outcome() const {
     return rejection ? call_outcome{handler_kind::rejected, *rejection} : outcome.value_or(call_outcome{});
   }
 };
-KOMMANDER_FIELDS_AND_TAIL(envelope, (trace, first_number, is_cancellation), position, message, rejection, ask, outcome)
+KOMMANDER_FIELDS_AND_TAIL(envelope, (trace, first_number, is_cancellation, is_probe), position, message, rejection, ask,
+                          outcome)
 
 /// Returns the label of a message or of its outcome, such as "take" or "rejected<take>".
 std::string describe_input(const std::string& message, handler_kind kind);

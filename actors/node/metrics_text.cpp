@@ -106,7 +106,7 @@ constexpr metric_info metrics[] = {
    "Messages to `peer` dropped for lack of a connection or buffer space. If rising while connected, the network or "
    "the peer is too slow."},
   {"kommander_last_backup_timestamp_seconds", "gauge",
-   "Latest time that kommanderctl has backed up or archived. Absent until the first backup since the node started."},
+   "Latest time that kommanderctl has backed up or archived. 0 until the first backup since the node started."},
   {"kommander_http_responses_total", "counter",
    "HTTP responses by status `code`, including those to probes and scrapes."},
   {"kommander_rocksdb_stall_seconds_total", "counter",
@@ -393,8 +393,7 @@ std::string metrics_text(const metric_sources& from) {
   write_links(out, from);
   write_http(out, *from.http);
   out.begin("kommander_last_backup_timestamp_seconds");
-  if (auto milliseconds = from.http->last_backup_ms.load(); milliseconds != 0)
-    out.add(milliseconds / 1000);
+  out.add(from.http->last_backup_ms.load() / 1000);
   write_process(out);
   write_actors(out, *from.actors);
   for (const auto& table : from.status.application.tables)

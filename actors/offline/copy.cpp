@@ -169,7 +169,11 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
   auto owner = (*original)->get_metadata(node_id_key);
   if (!owner)
     return owner.error();
-  if (auto ids = parse_node_list(*owner); !ids || ids->size() != 1)
+  auto restore = load_restore_plan(**original);
+  if (!restore)
+    return restore.error();
+  auto awaits_first_start = *restore && owner->empty();
+  if (auto ids = parse_node_list(*owner); !awaits_first_start && (!ids || ids->size() != 1))
     return invalid_argument("the log has never been used by a node, so there is nothing to copy");
   if (auto loss = (*original)->loss(); !loss.evidence.empty())
     return failure{status::storage_failed,

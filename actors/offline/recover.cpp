@@ -22,6 +22,7 @@
 #include "actors/common/strings.hpp"
 #include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/node/restore_plan.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/map_state.hpp"
@@ -65,7 +66,8 @@ struct stopped_node {
   std::vector<stored_group> groups; ///< The first one is partition 0.
   std::vector<node_info> members;   ///< Nodes with known names.
   map_state map;
-  bool read_only = false; ///< True if the node is a read-only member.
+  bool read_only = false;        ///< True if the node is a read-only member.
+  bool awaits_bootstrap = false; ///< True if the log was restored, and its cluster has not begun.
 };
 
 /// Returns the name of a member, or `prefix` and its number.
@@ -150,6 +152,17 @@ failure_or<stopped_node> read_node(const wal_factory& factory) {
       return stored.error();
     *value = *stored;
   }
+  auto restore = load_restore_plan(*node.log);
+  if (!restore)
+    return restore.error();
+  if (*restore && initial_members.empty() && id != incomplete_log_marker) {
+    node.awaits_bootstrap = true;
+    id = to_string((*restore)->self);
+    std::vector<raft_id> voters;
+    std::ranges::transform((*restore)->members, std::back_inserter(voters), &node_info::id);
+    initial_members = format_node_list(voters);
+    node.members = (*restore)->members;
+  }
   auto ids = parse_node_list(id);
   if (!ids || ids->size() != 1)
     return invalid_argument("the log has never been used by a node, so there is nothing to recover");
@@ -166,6 +179,8 @@ failure_or<stopped_node> read_node(const wal_factory& factory) {
   if (!map)
     return map.error();
   node.map = *std::move(map);
+  if (node.awaits_bootstrap) // the map still has the old members
+    return node;
   for (const auto& member : node.map.map().roster.members)
     node.members.push_back({without_disk(member.id), member.address, member.name});
   return node;
@@ -198,6 +213,9 @@ failure_or<recovery_report> describe(stopped_node& node) {
 // -- checks -------------------------------------------------------------------------------------------------------
 
 failure_or<done> check_request(const stopped_node& node, const recovery_request& request) {
+  if (node.awaits_bootstrap)
+    return invalid_argument("the log was restored, and its cluster has not begun: restore the backup again, with a "
+                            "list of the nodes that you still have");
   if (!is_same_node(request.survivor, node.self))
     return invalid_argument("the log belongs to " + member_display_name(node, node.self) + ", but the request names "
                             + member_display_name(node, request.survivor)

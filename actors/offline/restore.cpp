@@ -212,13 +212,19 @@ failure_or<done> check_empty(wal& log) {
   return done{};
 }
 
-/// Unset unless the cluster has durable actors.
-std::optional<map_set_metadata> pause_command(const backup_report& report, const partition_map& map) {
-  if (!map.metadata.contains(durable_schema_key))
-    return std::nullopt;
-  auto earlier = map.metadata.find(restore_pause_key);
-  auto version = earlier != map.metadata.end() ? earlier->second.version : 0;
-  return map_set_metadata{restore_pause_key, {version, kommander::encode<std::uint64_t>(report.milliseconds)}};
+/// Returns what durable actors must know of the restore. Empty if the cluster has none.
+std::vector<map_command> commands_for_durable_actors(const backup_report& report) {
+  const auto& metadata = report.map.metadata;
+  auto set_to_backup_time = [&](const char* key) -> map_command {
+    auto earlier = metadata.find(key);
+    auto version = earlier != metadata.end() ? earlier->second.version : 0;
+    return map_set_metadata{key, {version, kommander::encode<std::uint64_t>(report.milliseconds)}};
+  };
+  if (!metadata.contains(durable_schema_key))
+    return {};
+  if (!report.doubt)
+    return {set_to_backup_time(restore_pause_key)};
+  return {set_to_backup_time(restore_pause_key), set_to_backup_time(salvage_time_key)};
 }
 
 std::uint64_t total_bytes(const backup_report& report) {
@@ -308,12 +314,13 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
   });
 
   auto last_commands = cut->cancellations;
-  if (auto pause = pause_command(report, report.map)) {
-    if (auto applied = cut->map.apply(log_index{}, *pause); applied.code != status::success)
+  for (auto& command : commands_for_durable_actors(report)) {
+    if (auto applied = cut->map.apply(log_index{}, command); applied.code != status::success)
       return failure{applied.code, std::move(applied.reason)};
-    last_commands.emplace_back(*std::move(pause));
-    report.warnings.emplace_back("The durable actors stay paused until you run: kommanderctl backup resume");
+    last_commands.push_back(std::move(command));
   }
+  if (report.map.metadata.contains(durable_schema_key))
+    report.warnings.emplace_back("The durable actors stay paused until you run: kommanderctl backup resume");
   // A preview: the real command also has the disk numbers and the cluster id.
   if (auto applied = cut->map.apply(log_index{}, restore_command(*plan, members, 0)); applied.code != status::success)
     return failure{applied.code, std::move(applied.reason)};

@@ -640,8 +640,7 @@ private:
                              "New directory for the backup");
     salvage.get_option("DIR")->check(reject_pipe);
     salvage.add_flag("--latest", out_.prefers_latest, "Keep every surviving entry, even if that is inconsistent");
-    salvage.footer(
-      "Start all nodes that still have their disk, and stop the clients. Then salvage, and restore the result.");
+    salvage.footer("Start all nodes that still have their disk, and stop the clients. Then restore the result.");
     auto& check_command = add(backup, "check", "Verify a backup or an archive, and list its restorable times",
                               verify_backup, access_level::none);
     auto& restoration =

@@ -99,6 +99,8 @@ CAF_TEST(the tools work on each kind of directory and exit with an error on each
               && fs::exists(in / "fresh/lost+found"));
     CAF_CHECK(fs::status(in / "new").permissions() == fs::perms::owner_all);
     CAF_CHECK(ctl(servers, {"disk", "copy", "--data-dir", in / "link/"}).end == ending{});
+    CAF_CHECK(ctl(servers, {"disk", "recover", "n1", "--yes", "--force", "--reason=x", "--data-dir", in / "new"})
+                .says("has not begun"));
 
     std::ofstream{in / "file"};
     fs::create_symlink(in / "loop", in / "loop");

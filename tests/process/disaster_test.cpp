@@ -30,8 +30,9 @@ constexpr std::int64_t opening_cents = 1000;
 
 /// Returns the commands in the block with this name.
 std::string handbook_block(const std::string& name) {
-  std::string page = name.starts_with("backup-") ? "backup.md" : "disaster-recovery.md";
-  auto text = read_file(KOMMANDER_SOURCE_DIR "/examples/server/handbook/" + page);
+  std::string page = name.starts_with("backup-") ? "examples/server/handbook/backup.md"
+                                                 : "examples/server/handbook/disaster-recovery.md";
+  auto text = read_file(KOMMANDER_SOURCE_DIR "/" + page);
   auto begin = text.find("sh " + name + "\n");
   if (begin == std::string::npos)
     throw test_failure{page + " has no block " + name};

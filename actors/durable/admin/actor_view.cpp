@@ -140,9 +140,9 @@ struct item_builder {
     item.status = x.effective_outcome().reason;
     item.peer = name.peer();
     item.time = time_of_number(x.position.number);
-    if (x.is_cancellation) {
+    if (x.is_cancellation || x.is_probe) {
       item.message = x.message.type;
-      item.status = "cancels the ask";
+      item.status = x.is_probe ? "checks whether the ask has survived a salvage" : "cancels the ask";
       return;
     }
     set_message(x.message, kind == handler_kind::message ? *item.peer : name.actor, kind);

@@ -147,6 +147,9 @@ private:
   void recheck_ask(const std::string& name);
   void remove_waiting_ask(const std::string& name);
   std::optional<std::string> cancel_asks(const garbage_row& names);
+  [[nodiscard]] bool has_promised(const durable_id& asker, std::uint64_t ask) const;
+  void probe_asks(const std::string& first);
+  std::string end_lost_ask(const durable_id& callee, envelope response);
   void end_purged_ask(const durable_id& receiver, envelope purged);
   void deliver_purged_ask(const std::string& name, const bytes& value);
   [[nodiscard]] bool has_outcome_handler(const packed& message) const;

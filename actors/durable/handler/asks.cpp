@@ -23,6 +23,13 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
       remove_waiting_ask(name);
     return {};
   }
+  if (next.is_probe) {
+    if (!rows_.get(name) && !has_promised(asker, next.ask)) {
+      call_outcome lost{handler_kind::unknown, "a salvage of the cluster has lost the message or its result"};
+      post(asker, {.message = next.message, .ask = next.ask, .outcome = std::move(lost), .is_probe = true});
+    }
+    return {};
+  }
   is_serving_ask_ = true;
   auto result = run_handler(history_source::actor, next.message, asker);
   is_serving_ask_ = false;
@@ -37,6 +44,16 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
     post(asker, {.message = next.message, .ask = next.ask, .outcome = to_outcome(result)});
   }
   return {};
+}
+
+bool actor_batch::has_promised(const durable_id& asker, std::uint64_t ask) const {
+  auto is_found = false;
+  rows_.scan(row_kind::promise, [&](const std::string& name, const bytes& value) {
+    auto promise = decode_row<promise_row>(name, value);
+    is_found = promise.ask == ask && promise.asker == asker;
+    return !is_found;
+  });
+  return is_found;
 }
 
 /// Follows each change of the state. A pass that takes several runs is not restarted, or a busy actor would never get to
@@ -122,10 +139,49 @@ std::optional<std::string> actor_batch::cancel_asks(const garbage_row& names) {
   return std::nullopt;
 }
 
+/// Channels keep their order. A probe therefore follows the ask, and its response follows any outcome that still exists.
+void actor_batch::probe_asks(const std::string& first) {
+  auto salvage_time = context_.app->supervision->salvage_time();
+  std::vector<row_change> found;
+  rows_.scan(std::max(first, rows_.ask_row_name(record_.incarnation, 0)),
+             rows_.ask_row_name(record_.incarnation + 1, 0), [&](const std::string& name, const bytes& value) {
+               found.push_back({name, value});
+               return found.size() < asks_per_step;
+             });
+  for (auto next = found.begin(); next != found.end() && !is_full(); ++next) {
+    auto ask = decode_row<ask_row>(next->name, *next->value);
+    if (!ask.needs_probe(next->name, salvage_time))
+      continue;
+    auto number = message_number(next->name);
+    post(ask.receiver, {.message = {ask.message, {}}, .ask = number, .is_probe = true});
+    ask.probed_for = salvage_time;
+    rows_.put(next->name, encode(ask),
+              wait_index_key(row_kind::ask, rows_.actor().type, time_of(hlc_timestamp{number})), true);
+  }
+}
+
+/// Returns why the response to a probe must wait, or an empty string.
+std::string actor_batch::end_lost_ask(const durable_id& callee, envelope response) {
+  auto name = rows_.ask_row_name(record_.incarnation, response.ask);
+  auto ask = rows_.load<ask_row>(name);
+  if (!ask) // its outcome has arrived meanwhile
+    return {};
+  if (ask->payload) {
+    response.message.payload = *std::move(ask->payload);
+    return deliver_returned(callee, response);
+  }
+  rows_.erase(name);
+  add_dead_letter({.receiver = callee,
+                   .message = response.message,
+                   .reason = response.outcome->reason + ", and no copy of the message was kept for the outcome handler",
+                   .outcome = response.outcome});
+  return {};
+}
+
 /// Only stores the outcome, because a repair must not depend on its handler.
 void actor_batch::end_purged_ask(const durable_id& receiver, envelope purged) {
   auto name = rows_.ask_row_name(record_.incarnation, purged.ask);
-  if (purged.ask == 0 || purged.outcome || purged.is_cancellation || !rows_.get(name))
+  if (purged.ask == 0 || purged.outcome || purged.is_cancellation || purged.is_probe || !rows_.get(name))
     return;
   rows_.erase(name);
   rows_.put(rows_.name(row_kind::purged_ask, encode_number(purged.ask)),

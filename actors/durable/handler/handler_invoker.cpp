@@ -291,7 +291,10 @@ void handler_invoker::ask(durable_id to, packed message) {
     throw std::logic_error{"ask needs on(const kommander::outcome_of<" + message.type + ", Value>&) in " + self().type
                            + ", where Value is the return type of the handler in " + to.type + "; or use send"};
   auto number = context_.now().time;
-  auto value = encode(ask_row{to, message.type});
+  // The copies count towards the limit of a handler's output, so they must take only a little of it.
+  constexpr std::size_t copied_output_bytes_max = std::size_t{64} << 10;
+  auto keeps_copy = rows_.size_since_savepoint() + 2 * message.payload.size() <= copied_output_bytes_max;
+  auto value = encode(ask_row{to, message.type, keeps_copy ? std::optional{message.payload} : std::nullopt});
   validate_and_post(std::move(to), std::move(message), number);
   rows_.put(rows_.ask_row_name(record_.incarnation, number), std::move(value),
             wait_index_key(row_kind::ask, self().type, time_of(hlc_timestamp{number})), true);

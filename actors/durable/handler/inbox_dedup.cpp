@@ -91,6 +91,8 @@ void actor_batch::post(const durable_id& to, envelope content) {
 /// Returns why the message must wait, or an empty string if it was handled.
 std::string actor_batch::deliver(const durable_id& sender, const envelope& next) {
   trace_scope traced{handlers_.trace(), next.trace};
+  if (next.is_probe && next.outcome)
+    return end_lost_ask(sender, next);
   if (next.rejection || next.outcome)
     return deliver_returned(sender, next);
   if (next.ask != 0)

@@ -4,6 +4,10 @@
 namespace kommander::durable {
 
 input_result actor_batch::handle(const due_row& input) {
+  if (kind_of(input.name) == row_kind::ask) { // its deadline is only an index
+    probe_asks(input.name);
+    return {};
+  }
   auto stored = rows_.get(input.name);
   if (!stored || !stored->deadline || *stored->deadline >= now())
     return {};

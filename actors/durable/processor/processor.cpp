@@ -128,6 +128,7 @@ void processor::poll_due_rows() {
     scanner_.poll(due_queue::inbox);
   if (expiry_load == 0)
     scanner_.poll(due_queue::expiry);
+  salvaged_asks_.poll();
   scanner_.poll_audit();
 }
 
@@ -190,6 +191,16 @@ void processor::admit_due_row(due_queue queue, const std::string& name, millis d
     ++queues.due_rows;
     enqueue(actor, {std::make_shared<actor_input>(due_row{name})}).due_rows.insert(name);
   }
+}
+
+void processor::admit_salvaged_ask(const std::string& name) {
+  auto actor = parse_name(name)->actor;
+  const auto* known = actors_.find_active(actor);
+  auto& queues = actors_.queues_of(actor.type);
+  if ((known != nullptr && known->due_rows.contains(name)) || queues.due_rows >= due_rows_limit(due_queue::effects))
+    return;
+  ++queues.due_rows;
+  enqueue(actor, {std::make_shared<actor_input>(due_row{name})}).due_rows.insert(name);
 }
 
 void processor::on_due(due_queue queue, due_work& work) {

@@ -8,6 +8,7 @@
 #include "actors/durable/processor/commit_pipeline.hpp"
 #include "actors/durable/processor/running_effects.hpp"
 #include "actors/durable/processor/subscriptions.hpp"
+#include "actors/durable/storage/salvaged_asks.hpp"
 
 namespace kommander::durable {
 
@@ -76,6 +77,7 @@ private:
   [[nodiscard]] bool would_skip_again(due_queue queue) const;
   [[nodiscard]] std::size_t due_rows_limit(due_queue queue) const;
   void admit_due_row(due_queue queue, const std::string& name, millis deadline, bool is_retry);
+  void admit_salvaged_ask(const std::string& name);
   void on_due(due_queue queue, due_work& work);
 
   // inputs.cpp
@@ -131,6 +133,7 @@ private:
   pending_tasks tasks_{io_};
   subscriptions subscriptions_{io_};
   due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
+  salvaged_asks salvaged_asks_{io_, [this](const std::string& name) { admit_salvaged_ask(name); }};
   cleanup_queue cleanup_{io_, scanner_};
   outbox outbox_{io_, cleanup_, [this](const staging_area::staged_row& message) { on_unstaged(message); }};
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};

@@ -164,6 +164,7 @@ private:
       return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members",
                   {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
+    app_->supervision->set_salvage_time(values[salvage_time_key].content);
     app_->supervision->set_pause(values[restore_pause_key].content);
     app_->release->open(std::make_shared<catalog>(*std::move(current)));
   }
@@ -174,6 +175,7 @@ private:
     if (const auto& latest = values[type_suspensions_key];
         std::exchange(suspensions_version_, latest.version) != latest.version)
       app_->supervision->set_type_suspensions(latest.content);
+    app_->supervision->set_salvage_time(values[salvage_time_key].content);
     app_->supervision->set_pause(values[restore_pause_key].content);
     const auto& stored = values[catalog_key];
     if (is_rejected_ || accepted_version_ == stored.version)

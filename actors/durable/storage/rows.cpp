@@ -127,6 +127,11 @@ due_queue queue_of(std::string_view name) {
   }
 }
 
+bool ask_row::needs_probe(std::string_view name, millis salvage_time) const {
+  millis asked_at{hlc_timestamp{message_number(name)}.milliseconds()};
+  return asked_at <= salvage_time && probed_for.value_or(millis{0}) < salvage_time;
+}
+
 millis wait_index_key(row_kind kind, std::string_view type, millis since) {
   constexpr std::uint64_t ranges = 1 << 19, time_unit = 1024;
   constexpr std::uint64_t range_size = (hlc_timestamp::milliseconds_max + 1) / time_unit;

@@ -253,8 +253,14 @@ KOMMANDER_FIELDS_AND_TRACE(timer_row, message, due, attempts, last_error, period
 struct ask_row {
   durable_id receiver;
   std::string message; ///< Type name.
+  /// A copy for the outcome of an ask that a salvage has lost. Unset if the handler had much other output.
+  std::optional<bytes> payload = {};
+  std::optional<millis> probed_for = {}; ///< Time of the last salvage after which its receiver was probed.
+
+  /// `name` is that of the row.
+  [[nodiscard]] bool needs_probe(std::string_view name, millis salvage_time) const;
 };
-KOMMANDER_FIELDS(ask_row, receiver, message)
+KOMMANDER_FIELDS_AND_TAIL(ask_row, (payload, probed_for), receiver, message)
 
 /// An ask whose message an operator has discarded. Its outcome is due.
 struct purged_ask {

@@ -124,6 +124,11 @@ void supervisor::set_pause(const bytes& value) {
   paused_backup_time_ = millis{value.empty() ? 0 : static_cast<millis::rep>(milliseconds)};
 }
 
+void supervisor::set_salvage_time(const bytes& value) {
+  auto time = value.empty() ? failure{} : decode<std::uint64_t>(value);
+  salvage_time_ = millis{time ? static_cast<millis::rep>(std::min(*time, hlc_timestamp::milliseconds_max)) : 0};
+}
+
 std::shared_ptr<const type_suspensions> supervisor::suspended_types() const {
   std::scoped_lock lock{mutex_};
   return types_;

@@ -81,6 +81,14 @@ public:
     return time != millis{0} ? std::optional{time} : std::nullopt;
   }
 
+  /// Takes the latest value of `salvage_time_key`.
+  void set_salvage_time(const bytes& value);
+
+  /// Returns the time up to which asks may have been lost, or 0 if the cluster was never salvaged.
+  [[nodiscard]] millis salvage_time() const noexcept {
+    return salvage_time_;
+  }
+
   /// True if so many threads are lost that the node runs no more code.
   [[nodiscard]] bool is_exhausted() const noexcept {
     return abandoned_ >= limits.abandoned_threads_max;
@@ -135,6 +143,7 @@ private:
   std::vector<pending_incident> pending_;
   std::shared_ptr<const type_suspensions> types_ = std::make_shared<type_suspensions>();
   std::atomic<millis> paused_backup_time_ = millis{0};
+  std::atomic<millis> salvage_time_ = millis{0};
   std::atomic<std::size_t> abandoned_ = 0;
   std::optional<millis> stopped_for_;
   bool needs_tick_ = false;

@@ -58,10 +58,11 @@ groups:
           summary: "{{ $labels.instance }} sends no metrics"
       # A node forgets the time when it restarts, so the rule looks back.
       - alert: KommanderBackupOverdue
-        expr: time() - max by (job, cluster) (max_over_time(kommander_last_backup_timestamp_seconds[14d])) > 26 * 3600
+        expr: time() - max by (job, cluster) (max_over_time(kommander_last_backup_timestamp_seconds[2d])) > 26 * 3600
+        for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "the last backup of {{ $labels.cluster }} is more than 26 hours old"
+          summary: "{{ $labels.cluster }} has no backup from the last 26 hours"
       - alert: KommanderSlowDisk
         expr: histogram_quantile(0.99, rate(kommander_wal_write_seconds_bucket[5m])) > 0.1
         for: 5m

@@ -115,7 +115,6 @@ CAF_TEST(each command works with the permission in its help and names a missing 
                                                             {"log show 1", 0},
                                                             {"settings", 0},
                                                             {"check", 0},
-                                                            {"backup create saved", 0},
                                                             {"partition transfer 1 n2", 0},
                                                             {"member drain n2", 0},
                                                             {"member maintenance off n2", 0},
@@ -132,6 +131,10 @@ CAF_TEST(each command works with the permission in its help and names a missing 
                 && contains(rejection, "--token-file"));
       CAF_CHECK(!contains(run_script(servers, tool(*least) + command, status), "--token-file"));
     }
+    auto rejection = run_script(servers, tool("write") + "backup create saved", 1);
+    CAF_CHECK(contains(rejection, "has-write") && contains(rejection, "administer")
+              && contains(rejection, "--token-file"));
+    run_script(servers, tool("administer") + "backup create saved");
     std::ofstream{files / "wrong"} << token_of("another cluster") << '\n';
     CAF_CHECK(contains(run_script(servers, tool("wrong") + "get a/k", 1), "--token-file"));
     auto other = store_servers(1, 1);

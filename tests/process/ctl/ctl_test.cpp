@@ -295,7 +295,7 @@ CAF_TEST(status continues with another node and names partitions without a major
     CAF_MESSAGE(status);
     CAF_CHECK(contains(status, "n1 and n2"));
     CAF_CHECK(contains(status, "Start them again"));
-    CAF_CHECK(contains(status, "kommanderctl disk recover"));
+    CAF_CHECK(contains(status, "kommanderctl backup salvage"));
     CAF_CHECK(width_of(status) <= 80);
     auto json = output_of(servers, {"status", "--json"}, done, all);
     CAF_CHECK_EQUAL(json_at(json, "$.findings[0].code"), "no_majority");

@@ -268,7 +268,9 @@ CAF_TEST(durable actors report an outage until all members are upgraded) {
     CAF_CHECK(node.in_letters == 0);
   }
   purse_node node{scratch / "data"};
-  CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
+  CAF_CHECK(eventually([&] { // the first start has raised the format, so this upgrade waits for an operator
+    return kommander::call(node.purses->node(), kommander::finalize_upgrade()).ok() && node.in_letters == 30;
+  }));
   CAF_CHECK(eventually([&] { return !reports_unfinished_upgrade(node); }));
 }
 

@@ -124,7 +124,7 @@ tests:
   - name: the backups of one cluster stop, and its node restarts
     interval: 1h
     input_series:
-      - {series: 'kommander_last_backup_timestamp_seconds{job="kommander", cluster="shop", instance="s1"}', values: "1x3 stale"}
+      - {series: 'kommander_last_backup_timestamp_seconds{job="kommander", cluster="shop", instance="s1"}', values: "1x3 0x30"}
       - {series: 'kommander_last_backup_timestamp_seconds{job="kommander", cluster="bank", instance="b1"}', values: "1x23 86400x10"}
     alert_rule_test:
       - {eval_time: 25h, alertname: KommanderBackupOverdue}
@@ -132,4 +132,4 @@ tests:
         alertname: KommanderBackupOverdue
         exp_alerts:
           - exp_labels: {severity: warning, job: kommander, cluster: shop}
-            exp_annotations: {summary: the last backup of shop is more than 26 hours old}
+            exp_annotations: {summary: shop has no backup from the last 26 hours}

@@ -61,6 +61,7 @@ CAF_TEST(all replicas count alike through a rolling upgrade and a failover) {
   }
   all_have("400 cents");
   upgrade(3);
+  nodes.wait_until([&] { return nodes.call(1, finalize_upgrade()).ok(); }, "all members have reported version 2");
   nodes.wait_until(
     [&] {
       auto barrier = nodes.call(1, read_barrier{.key = "purse"});

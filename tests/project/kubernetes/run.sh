@@ -117,6 +117,13 @@ has_written_after() {
   client logs load -c curl >"$work/log" && awk -v n="$1" '$2 > n && $3 == "ok" { found = 1 } END { exit !found }' "$work/log"
 }
 
+# Prints the number of acknowledged writes in a log that the store lacks.
+count_lost() {
+  eventually ctl list load/ --json
+  jq -r '.. | objects | select(.key) | "\(.key) \(.value)"' "$work/output" | sort >"$work/stored"
+  awk '$3 == "ok" { print "load/" $2 "/key", $2 }' "$1" | sort | comm -23 - "$work/stored" | wc -l
+}
+
 # step <function> <members afterwards>: runs it, and then reads back every write that was ever acknowledged.
 step() {
   echo "== $1"
@@ -124,9 +131,7 @@ step() {
   $1
   eventually is_settled "$2"
   eventually has_written_after "$(client logs load -c curl | wc -l)"
-  eventually ctl list load/ --json
-  jq -r '.. | objects | select(.key) | "\(.key) \(.value)"' "$work/output" | sort >"$work/stored"
-  lost=$(awk '$3 == "ok" { print "load/" $2 "/key", $2 }' "$work/log" | sort | comm -23 - "$work/stored" | wc -l)
+  lost=$(count_lost "$work/log")
   awk -v step="$1" -v from="${reported:-0}" -v lost="$lost" -v took=$((SECONDS - began)) '
     NR > from { count[$3]++ }
     $3 == "ok" { if (NR > from && last && $1 - last > pause) pause = $1 - last; last = $1 }
@@ -182,6 +187,25 @@ reinstall() {
   helm install ledger "$chart" --set image="$image",replicas=5 --wait
 }
 
+# The writes after the backup are lost on purpose. A volume that is lost afterwards must join, and not restore again.
+backup_and_restore() {
+  echo "== backup_and_restore"
+  kubectl create -f - <<END
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: backups}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+END
+  cp "$work/log" "$work/before-backup"
+  handbook backup
+  handbook restore
+  eventually is_settled 3
+  lost_volume
+  kubectl logs ledger-0 -c restore | grep 'joins it instead'
+  eventually is_settled 3
+  [ "$(count_lost "$work/before-backup")" -eq 0 ] || fail "the restore lacks writes from before the backup"
+}
+
 for name in "$namespace" "$namespace-client"; do
   kubectl create namespace "$name"
   created+=("$name")
@@ -200,6 +224,7 @@ step scale_up_again 5
 [ "$(containers)" = "$before_scaling" ] || fail "scaling has restarted a pod"
 step lost_majority 5
 step reinstall 5
+backup_and_restore
 # Status 3: a replica was out of reach, because DNS caches still lack its new pod. A difference is never retried.
 is_compared() { verdict=0; ctl check || verdict=$?; [ $verdict != 3 ]; }
 eventually is_compared

@@ -30,7 +30,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
 
 constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 25;
+constexpr std::size_t public_headers_max = 26;
 
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");

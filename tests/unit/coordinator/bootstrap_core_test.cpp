@@ -184,9 +184,9 @@ CAF_TEST(members with different lists never bootstrap a cluster and each learns 
   all.start(3);
   all.pass(seconds{10});
   CAF_CHECK(all.is_undecided() && all.sent.empty());
-  CAF_CHECK(all.members.at(1).rejections().at(raft_id{2}).ends_with(" 2,3"));
-  CAF_CHECK(all.members.at(2).rejections().at(raft_id{3}).ends_with(" 1,2,3"));
-  CAF_CHECK(all.members.at(3).rejections().at(raft_id{2}).ends_with(" 2,3"));
+  CAF_CHECK(all.members.at(1).rejections().at(raft_id{2}).find(" 2,3. Start") != std::string::npos);
+  CAF_CHECK(all.members.at(2).rejections().at(raft_id{3}).find(" 1,2,3. Start") != std::string::npos);
+  CAF_CHECK(all.members.at(3).rejections().at(raft_id{2}).find(" 2,3. Start") != std::string::npos);
   all.start(2);
   all.pass(seconds{2});
   CAF_CHECK(all.members.at(1).rejections().empty());

@@ -6,7 +6,7 @@ target_include_directories(durable_bank PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(durable_bank actor_test)
 kommander_tests(durable SOURCES asks_test.cpp effects_test.cpp batcher_test.cpp batcher_actor_test.cpp bank_test.cpp orders_test.cpp bounds_test.cpp kit_test.cpp limits_test.cpp messages_test.cpp releases_test.cpp
                 requests_test.cpp scaling_test.cpp timers_test.cpp tracing_test.cpp waits_test.cpp json_test.cpp schema_test.cpp inspection_test.cpp processor_test.cpp history_test.cpp delivery_test.cpp backlog_test.cpp supervision_test.cpp examples_test.cpp
-                commits_test.cpp receipts_test.cpp local_delivery_test.cpp staging_test.cpp allocations_test.cpp promises_test.cpp races_test.cpp pause_test.cpp
+                commits_test.cpp receipts_test.cpp local_delivery_test.cpp staging_test.cpp allocations_test.cpp promises_test.cpp races_test.cpp pause_test.cpp salvage_test.cpp
                 LINK durable_bank kommander kommander_allocation)
 
 # kit_test.cpp runs the examples of this page.

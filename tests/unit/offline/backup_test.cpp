@@ -363,18 +363,6 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   CAF_REQUIRE(checked.ok());
   CAF_CHECK(checked->warnings.empty());
 
-  // The old data of the state machine are still there, and later than the backup.
-  std::filesystem::create_directories(files / "stale");
-  std::filesystem::copy(files / "old/data", files / "stale/data", std::filesystem::copy_options::recursive);
-  restore(backup, files / "stale", "m1@127.0.0.1:4000");
-  {
-    stored_node stale{"m1", files / "stale"};
-    CAF_CHECK(test::eventually([&] {
-      auto replica = call_unchecked(stale.node, get_partition_status{first}, test::timeout);
-      return replica && replica->failure.find("has data of cluster") != std::string::npos;
-    }));
-  }
-
   CAF_CHECK_EQUAL(restore(backup, files / "new1", "m1@127.0.0.1:4000"), 1u);
   may_load = false; // the log is committed before the state machine reports what it holds
   stored_node one{"m1", files / "new1"};
@@ -415,6 +403,28 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
     CAF_CHECK_EQUAL(joined ? "" : joined.error().message, "");
     CAF_CHECK_EQUAL(node->read(first, "text"), numbers(last + 1));
   }
+}
+
+CAF_TEST(a restored node rejects the later data that its state machine still has) {
+  test::temporary_directory files{true};
+  auto backup = files / "backup";
+  {
+    stored_node old{"n1", files / "old"};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    writer load{old.node};
+    load.await(200);
+    auto time = copy_all(old, backup);
+    load.await(load.written() + 50);
+    CAF_REQUIRE(seal_backup(backup, time).ok());
+  }
+  std::filesystem::create_directories(files / "stale");
+  std::filesystem::copy(files / "old/data", files / "stale/data", std::filesystem::copy_options::recursive);
+  restore(backup, files / "stale", "m1@127.0.0.1:4000");
+  stored_node stale{"m1", files / "stale"};
+  CAF_CHECK(test::eventually([&] {
+    auto replica = call_unchecked(stale.node, get_partition_status{first}, test::timeout);
+    return replica && replica->failure.find("has data of cluster") != std::string::npos;
+  }));
 }
 
 CAF_TEST(data that are only in the log are restored from the log) {
@@ -604,8 +614,13 @@ CAF_TEST(a manifest with a right digest and wrong content is rejected) {
   CAF_CHECK(!check_backup({backup.directory}));
   backup.store_manifest(good);
   CAF_REQUIRE(check_backup({backup.directory}).ok());
-  for (const auto& path :
-       {backup.manifest, state_file_of(backup.directory, first), log_file_of(backup.directory, first)}) {
+}
+
+CAF_TEST(a file of another kind is rejected) {
+  std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
+  for (std::string name : {"manifest.json", "partition-1.state", "partition-1.log"}) {
+    crafted_backup backup{!name.ends_with(".log")}; // only the sealed part of a log is read, so it must have one
+    auto path = backup.directory + "/" + name;
     auto content = load(path);
     auto expect_rejection = [&] {
       CAF_CHECK(!check_backup({backup.directory}) && !backup.restore());
@@ -624,8 +639,8 @@ CAF_TEST(a manifest with a right digest and wrong content is rejected) {
     std::filesystem::create_directory(path);
     expect_rejection();
     store(path, content);
+    CAF_CHECK(backup.restore().ok());
   }
-  CAF_CHECK(backup.restore().ok());
 }
 
 CAF_TEST(mutated files with a new seal are restored or rejected) {
@@ -651,7 +666,7 @@ CAF_TEST(mutated files with a new seal are restored or rejected) {
 CAF_TEST(a restore that does not fit writes nothing) {
   crafted_backup backup{true};
   auto disk = make_memory_wal_store();
-  set_space(*disk, 1 << 30, 100);
+  set_space(*disk, 1 << 30, 1);
   auto rejected = backup.restore(memory_wal(disk));
   CAF_CHECK(!rejected && rejected.error().code == status::disk_full
             && rejected.error().message.starts_with("the restore needs"));
@@ -693,8 +708,11 @@ CAF_TEST(a restored node that fails at any write of its first start completes th
     caf::actor_system system{config};
     auto settings = raft_config::quick();
     settings.node_id = 1;
+    test::map_options machine;
+    machine.directory = backup.files / ("data-" + std::to_string(writes));
     auto start = [&] {
-      return spawn_raft(system, settings, {memory_wal(disk), middleman_transport()}, test::spawn_map<journal>(system));
+      return spawn_raft(system, settings, {memory_wal(disk), middleman_transport()},
+                        test::spawn_map<journal>(system, machine));
     };
     fail_writes(*disk, writes, "the machine has failed");
     auto node = start();

@@ -102,6 +102,10 @@ CAF_TEST(each route of the library responds as the document says) {
   for (const auto* path : {"/v1/events", "/v1/hold", "/v1/partitions/1/log?from=1", "/v1/partitions/1/state"})
     open_stream(path);
   read("/v1/partitions/1/digest");
+  write("/v1/backups", {{"time_ms", 1}});
+  write("/v1/archives", {{"name", "a"}});
+  write("/v1/archives/a", {{"positions", "0=1,1=1"}, {"time_ms", 1}});
+  open_stream("/v1/partitions/1/archives/a?from=1");
   change_partitions();
   for (const auto* path :
        {"/", "/console/main.js", "/openapi.json", "/livez", "/readyz?verbose", "/metrics", "/v1/cluster", "/v1/status",

@@ -1,0 +1,178 @@
+/// An inconsistent salvage ends the asks that it has lost, and no others.
+#define CAF_SUITE durable_salvage
+
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <fstream>
+
+#include "actors/caf/copy_messages.hpp"
+#include "kommander/backup.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+namespace salvage_test {
+
+using namespace durable_test;
+
+struct work {
+  std::string id;
+  std::string padding = {};
+};
+KOMMANDER_FIELDS(work, id, padding)
+
+struct delegate_work {
+  std::string to;
+  work what;
+};
+KOMMANDER_FIELDS(delegate_work, to, what)
+
+struct finish_work {
+  std::string id;
+};
+KOMMANDER_FIELDS(finish_work, id)
+
+struct get_outcomes {};
+KOMMANDER_FIELDS(get_outcomes)
+
+struct clerk {
+  std::map<std::string, promise<std::string>> open;
+  std::map<std::string, std::string> outcomes;
+
+  void on(const delegate_work& order, context& here) {
+    here.ask<clerk>(order.to, order.what);
+  }
+
+  promise<std::string> on(const work& request, context& here) {
+    return open[request.id] = here.make_promise<std::string>();
+  }
+
+  void on(const finish_work& order) {
+    open.at(order.id).deliver(std::string{"done"});
+  }
+
+  void on(const outcome_of<work, std::string>& result) {
+    outcomes[result.message.id] += result.is_unknown() ? "unknown" : result.ok() ? result.value() : "rejected";
+  }
+
+  std::string on(const get_outcomes&) const {
+    std::string text;
+    for (const auto& [id, outcome] : outcomes)
+      text += id + ": " + outcome + "; ";
+    return text;
+  }
+};
+KOMMANDER_FIELDS(clerk, open, outcomes)
+KOMMANDER_DURABLE(clerk, delegate_work, work, finish_work, get_outcomes)
+
+constexpr partition_id asker_partition{1}, receiver_partition{2};
+
+/// A cluster whose partitions are copied at different times.
+struct salvaged_office {
+  inspected_cluster x{testing::release_of<clerk>(), {.partitions = 2}};
+  test::temporary_directory directory{true};
+  backup_writer writer{directory.path(), must(x.call(1, get_status{})).machine_name};
+  std::string asker = name_in(asker_partition);
+  std::string receiver = name_in(receiver_partition);
+  std::optional<inspected_cluster> restored;
+
+  std::string name_in(partition_id partition) {
+    for (auto i = 0;; ++i)
+      if (auto name = std::to_string(i); x.partition_of<clerk>(name) == partition)
+        return name;
+  }
+
+  void ask(const std::string& id, std::size_t padding = 0) {
+    must(x.call<clerk>(asker, delegate_work{receiver, {id, std::string(padding, ' ')}}));
+    x.run_for(10s); // the channel is cleaned up
+  }
+
+  void finish(inspected_cluster& cluster, const std::string& id) const {
+    must(cluster.call<clerk>(receiver, finish_work{id}));
+    cluster.run_for(10s);
+  }
+
+  void copy(partition_id partition) {
+    auto source = caf::actor_cast<copy_source>(x.node(x.leader_of(partition)));
+    std::ofstream file{state_file_of(directory.path(), partition), std::ios::binary};
+    state_part part;
+    for (std::uint64_t offset = 0; !part.last; offset += part.data.size()) {
+      part = must(checked(x.await(x.ask<state_part>(source, copy_state{partition, 1, offset, std::size_t{1} << 20}))));
+      file << part.data.view();
+    }
+    caf::anon_send(source, end_copy{partition, 1});
+    file.close();
+    must(writer.add_state(partition));
+  }
+
+  /// `behind` is the partition that was copied first.
+  void restore(partition_id behind) {
+    copy(behind == asker_partition ? receiver_partition : asker_partition);
+    copy(system_partition);
+    auto time = must(x.call(x.leader_of(system_partition), get_clock{})).now().milliseconds();
+    must(writer.seal_salvage(time, {{behind, writer.last_time(behind)}}));
+    CAF_REQUIRE(writer.report().doubt);
+    auto log = memory_wal();
+    must(restore_offline(log, {{directory.path()}, raft_id{1}, {{raft_id{1}, {"127.0.0.1", 7001}, "n1"}}}));
+    restored.emplace(testing::release_of<clerk>(),
+                     testing::cluster_options{.nodes = 1, .log = [log](std::size_t) { return log; }});
+    restored->run_for(10s);
+    CAF_CHECK_EQUAL(outcomes(), ""); // while it is paused
+    must(restored->repair({.actor = {}, .kind = repair_kind::resume_cluster}));
+    restored->run_for(10s);
+  }
+
+  std::string outcomes() {
+    return must(restored->call<clerk>(asker, get_outcomes{}));
+  }
+};
+
+} // namespace salvage_test
+
+CAF_TEST_FIXTURE_SCOPE(durable_salvage_tests, salvage_test::salvaged_office)
+
+CAF_TEST(an ask that its receiver has lost ends as unknown and an earlier one completes) {
+  ask("kept");
+  copy(salvage_test::receiver_partition);
+  ask("lost");
+  restore(salvage_test::receiver_partition);
+  CAF_CHECK_EQUAL(outcomes(), "lost: unknown; ");
+  restored->crash(1); // a new host probes nothing again
+  restored->start_all();
+  finish(*restored, "kept");
+  CAF_CHECK_EQUAL(outcomes(), "kept: done; lost: unknown; ");
+  CAF_CHECK(restored->problems().empty() && restored->counts().asks == 0);
+}
+
+CAF_TEST(an ask whose outcome the asker has lost ends as unknown) {
+  ask("kept");
+  ask("lost");
+  copy(salvage_test::asker_partition);
+  finish(x, "lost");
+  restore(salvage_test::asker_partition);
+  finish(*restored, "kept");
+  CAF_CHECK_EQUAL(outcomes(), "kept: done; lost: unknown; ");
+  CAF_CHECK(restored->problems().empty());
+}
+
+CAF_TEST(a lost ask without a copy of its message becomes a dead letter) {
+  ask("kept");
+  copy(salvage_test::receiver_partition);
+  ask("large", 100'000);
+  restore(salvage_test::receiver_partition);
+  CAF_CHECK_EQUAL(outcomes(), "");
+  CAF_CHECK(restored->problems().size() == 1 && restored->counts().asks == 1);
+}
+
+CAF_TEST(more lost asks than one run can probe all end) {
+  copy(salvage_test::receiver_partition);
+  for (auto i = 0; i < 1200; ++i)
+    CAF_REQUIRE(x.call<salvage_test::clerk>(asker, salvage_test::delegate_work{receiver, {std::to_string(i)}}).ok());
+  ask("last");
+  restore(salvage_test::receiver_partition);
+  auto all = outcomes();
+  CAF_CHECK_EQUAL(std::ranges::count(all, ';'), 1201);
+  CAF_CHECK(all.find("unknownunknown") == std::string::npos && all.find("rejected") == std::string::npos);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
