@@ -292,8 +292,23 @@ private:
       return; // the node was replaced
     auto source = found->second.connector;
     request(source, caf::infinite, connector_request{found->second.next_address()})
-      .then([=, this](const connector_result& outcome) { on_connected(id, source, outcome); },
+      .then([=, this](connector_result& outcome) { on_connected(id, source, check_cluster(std::move(outcome))); },
             [](const caf::error&) {});
+  }
+
+  /// Another cluster may have taken over a member's address, as in a restore drill or after the loss of a disk.
+  connector_result check_cluster(connector_result outcome) {
+    auto& expected = config_.random_cluster_id;
+    const auto& found = outcome.random_cluster_id;
+    if (expected.empty())
+      expected = found;
+    if (found.empty() || found == expected)
+      return outcome;
+    return {
+      {},
+      fmt::format(
+        "it belongs to another cluster, {} instead of {}. If that one has replaced the old one, restart this client",
+        found, expected)};
   }
 
   void on_connected(raft_id id, const connector_actor& source, const connector_result& outcome) {

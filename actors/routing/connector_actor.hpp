@@ -15,10 +15,11 @@ struct connector_request {
 };
 
 struct connector_result {
-  raft_actor handle;        ///< Invalid after a failure.
-  std::string problem = {}; ///< Cause of the failure.
-  node_info found = {};     ///< Identity reported by the node. Id 0: not requested.
-  bool is_rejected = false; ///< True if the node is reachable but rejects the client's credential.
+  raft_actor handle;                  ///< Invalid after a failure.
+  std::string problem = {};           ///< Cause of the failure.
+  node_info found = {};               ///< Identity reported by the node. Id 0: not requested.
+  bool is_rejected = false;           ///< True if the node is reachable but rejects the client's credential.
+  std::string random_cluster_id = {}; ///< Empty after a failure, and for a node of release 0.10.
 };
 
 } // namespace kommander
@@ -30,12 +31,10 @@ namespace kommander {
 
 using connector_actor = cafx::typed<connector_result(connector_request)>;
 
-/// Fetches the node's identity, unless its id is configured and there is no cluster id to verify.
+/// Fetches the identity of the node and of its cluster.
 inline connector_result identify(const raft_actor& node, const endpoint& address, std::chrono::milliseconds timeout,
                                  const client_security& expected) {
   auto checks_cluster = expected.cluster_id != client_security{}.cluster_id;
-  if (expected.node && !checks_cluster)
-    return {node};
   auto state = call(node, get_status{{system_partition}}, timeout);
   if (!state && state.error().code == status::unauthorized)
     return {{}, state.error().message, {}, true};
@@ -47,7 +46,9 @@ inline connector_result identify(const raft_actor& node, const endpoint& address
     return {{},
             to_string(address) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + expected.cluster_id
               + "\""};
-  return {node, {}, expected.node ? node_info{} : state->self};
+  if (state->random_cluster_id.empty() && state->partitions.empty())
+    return {{}, to_string(address) + " is still starting, or belongs to no cluster yet"};
+  return {node, {}, expected.node ? node_info{} : state->self, false, state->random_cluster_id};
 }
 
 /// Connecting blocks, so each remote node gets a connector with its own thread.

@@ -43,6 +43,9 @@ struct client_config {
   std::chrono::milliseconds roster_interval{1000}; ///< How often to look for new members; at least 1 ms.
   /// Request size limit in bytes, unless all nodes are local. A client port disconnects on a larger request.
   std::size_t request_bytes_max = client_port_limits{}.request_bytes_max;
+  /// The client uses only nodes with this `node_status::random_cluster_id`. Empty: that of the first node that it reaches. A restored
+  /// or recovered cluster has a new id, and so needs a new client.
+  std::string random_cluster_id = {};
 };
 
 /// Appends entries to the partition that owns `key`, exactly once, even if nodes fail or keys move. Multiple payloads
