@@ -37,7 +37,8 @@ void check_liveness(const cluster_view& view, const member_info& member, finding
   if (health == member_health::empty)
     return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
                    "Keep it running. It returns by itself when a majority of the voters runs with their disks. If most "
-                   "disks are lost, stop it, and see: kommanderctl backup salvage --help");
+                   "disks are lost, stop it, and see: kommanderctl backup salvage --help. If you have restored a "
+                   "backup there, stop the nodes of this old cluster");
   if (health == member_health::up && member.role == member_role::learner)
     return out.add(member_joining, member.id, name + " catches up, and does not vote yet.",
                    "Wait. Before you stop another node: kommanderctl member can-stop NODE");

@@ -217,12 +217,16 @@ void hosted_replicas::load_votes(partition_id id) {
   node_.send(logs_.reader_of(id), wal_recover{id, node_.actor});
 }
 
-/// A merge survivor has the source's data but not its entries, so feeds must finish reading first.
+/// A merge survivor has the source's data but not its entries, so feeds must finish reading first. An archive also
+/// needs the last entries before a removal.
 void hosted_replicas::stop_after_feeds(partition_id id) {
   auto found = partitions_.find(id);
   auto map = node_.links->map();
-  auto has_merged = [&](const operation_info& each) { return each.kind == operation_kind::merge && each.source == id; };
-  if (found == partitions_.end() || !map || !map->was_removed(id) || std::ranges::none_of(map->operations, has_merged))
+  auto has_ended_it = [&](const operation_info& each) {
+    return each.source == id && (each.kind == operation_kind::merge || each.kind == operation_kind::remove);
+  };
+  if (found == partitions_.end() || !map || !map->was_removed(id)
+      || std::ranges::none_of(map->operations, has_ended_it))
     return stop_partition(id);
   auto finished = [this, id](cafx::message_content*, const caf::error&) {
     if (!node_.is_running() || !partitions_.contains(id))

@@ -63,8 +63,9 @@ failure_or<done> check_restored_members(const restore_plan& plan, raft_id self, 
   auto list = join_with(plan.members, ",",
                         [](const node_info& member) { return display_name(member) + "@" + to_string(member.address); });
   return invalid_argument(fmt::format("the log was restored for node {} with the initial members {}, but this node has "
-                                      "other settings: start it with that name and list, or restore the backup again",
-                                      display_name(*find_member(plan, plan.self)), list));
+                                      "another {}: start it with that name and list, or restore the backup again",
+                                      display_name(*find_member(plan, plan.self)), list,
+                                      is_same_node(self, plan.self) ? "list" : "name"));
 }
 
 map_restore restore_command(const restore_plan& plan, std::vector<raft_id> voters, std::uint64_t cluster) {

@@ -24,6 +24,7 @@ backup_interval interval_of(const std::string& directory) {
   }
   found.first = manifest->first_ms;
   found.last = manifest->last_ms;
+  found.cluster = manifest->cluster;
   for (const auto& [name, digest] : manifest->files)
     (name.ends_with(".log") ? found.log_bytes : found.state_bytes) += digest.bytes;
   return found;
@@ -35,11 +36,29 @@ std::string interval_text(const backup_interval& backup) {
   return backup_time_text(backup.first) + " to " + backup_time_text(backup.last);
 }
 
+/// Nodes that have lost all their disks begin an empty cluster, and the next backup is of that one.
+failure_or<done> check_single_cluster(const std::vector<backup_interval>& all, std::uint64_t until) {
+  std::map<std::uint64_t, backup_interval> newest_by_cluster;
+  for (const auto& backup : all)
+    if (backup.error.empty() && (until == 0 || (backup.first <= until && until <= backup.last)))
+      newest_by_cluster.insert_or_assign(backup.cluster, backup);
+  if (newest_by_cluster.size() <= 1)
+    return done{};
+  auto describe = [](const auto& each) {
+    return fmt::format("{} ({})", each.second.directory, interval_text(each.second));
+  };
+  return invalid_argument("the backups are of different clusters, as after a restore or the loss of all disks. Name "
+                          "the directory of the right one. The newest of each: "
+                          + join_with(newest_by_cluster, "; ", describe));
+}
+
 /// Prefers the newest backup, which has the fewest entries to replay.
 failure_or<backup_interval> choose_backup(const std::string& directory, std::uint64_t until) {
   auto all = list_backups(directory);
   if (!all)
     return all.error();
+  if (auto single = check_single_cluster(*all, until); !single)
+    return single.error();
   for (const auto& backup : *all | std::views::reverse)
     if (backup.error.empty() && backup.first <= until && until <= backup.last)
       return backup;

@@ -1,6 +1,7 @@
 #include "actors/offline/backup_manifest.hpp"
 
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <iterator>
@@ -47,6 +48,8 @@ std::optional<backup_manifest> manifest_of(json& content) {
   found.first_ms = content["first_time_ms"].get<std::uint64_t>();
   found.last_ms = content["time_ms"].get<std::uint64_t>();
   found.machine_name = content["machine"].get<std::string>();
+  auto cluster = content["cluster"].is_string() ? content["cluster"].get<std::string>() : std::string{};
+  std::from_chars(cluster.data(), cluster.data() + cluster.size(), found.cluster, 16);
   if (found.last_ms > hlc_timestamp::milliseconds_max || found.first_ms > found.last_ms)
     return std::nullopt;
   for (auto& each : content["files"]) {
@@ -102,8 +105,10 @@ std::string manifest_path(const std::string& directory) {
 
 failure_or<backup_manifest> read_manifest(const std::string& directory) {
   auto path = manifest_path(directory);
+  if (std::filesystem::is_regular_file(directory))
+    return invalid_argument(directory + " is a file, not a directory. To read a tar file, name - and pipe it in");
   if (!std::filesystem::exists(path))
-    return failure{status::storage_failed, "there is no " + path + ": the directory is no complete backup"};
+    return failure{status::storage_failed, "there is no " + path + ": the directory does not hold a complete backup"};
   auto file = open_regular_file(path);
   if (!file)
     return file.error();

@@ -205,12 +205,11 @@ failure_or<backup_cut> backup_reader::cut_at(std::uint64_t milliseconds, const s
   }
   if (const auto& doubt = manifest.doubt)
     report.warnings.push_back(
-      fmt::format("INCONSISTENT: this salvage may lack writes to {} {} after {}, while other partitions have their "
-                  "effects. Messages "
-                  "between actors from then until {} may be lost or repeated",
+      fmt::format("INCONSISTENT: this salvage may lack writes to {} {} from {} on, while other partitions have their "
+                  "effects. Messages between actors from then until {} may be lost or repeated",
                   doubt->partitions.size() == 1 ? "partition" : "partitions",
                   join_with(doubt->partitions, ", ", [](partition_id id) { return to_string(id); }),
-                  backup_time_text(doubt->since), backup_time_text(milliseconds)));
+                  doubt->since > 1 ? backup_time_text(doubt->since) : "the beginning", backup_time_text(milliseconds)));
   if (lacks_row_totals_)
     report.warnings.emplace_back("a node of release 0.9.0 has exported rows without totals: if its store was damaged, "
                                  "rows may be missing. Take a new backup after the upgrade");

@@ -150,11 +150,22 @@ public:
     return found != partitions_.end() ? found->second.state.milliseconds() : 0;
   }
 
+  failure_or<done> drop_partition(partition_id id) {
+    map_begin_operation removal{
+      .kind = operation_kind::remove, .source = id, .target = {}, .allow_unowned_range = true, .force = true};
+    if (auto appended = append_control(partition_id{}, encode(map_command{removal})); !appended)
+      return appended;
+    if (!map().was_removed(id))
+      return invalid_argument(fmt::format("partition {} cannot be left out: restore a backup instead", id.value()));
+    dropped_.push_back(id);
+    return done{};
+  }
+
   /// A common cut needs each partition's state from before the first entry that may be lost.
   failure_or<done> seal_salvage(std::uint64_t milliseconds, const std::map<partition_id, std::uint64_t>& incomplete,
                                 bool prefers_latest) {
-    std::uint64_t complete_until = milliseconds;
-    backup_doubt doubt;
+    std::uint64_t complete_until = dropped_.empty() ? milliseconds : 1;
+    backup_doubt doubt{.partitions = dropped_};
     for (const auto& [id, committed_ms] : incomplete) {
       const auto* partition = map().find(id);
       if (partition == nullptr || partition->state == partition_state::removed)
@@ -163,7 +174,7 @@ public:
       complete_until = std::min(complete_until, std::max<std::uint64_t>(committed_ms, 2) - 1);
       doubt.partitions.push_back(id);
     }
-    if (doubt.partitions.empty() || !prefers_latest) {
+    if (doubt.partitions.empty() || (!prefers_latest && dropped_.empty())) {
       if (auto synced = sync_logs(); !synced)
         return synced;
       auto time = consistent_time_until(complete_until);
@@ -286,7 +297,9 @@ private:
     if (auto closed = close_file(); !closed)
       return closed;
     for (auto& [id, partition] : partitions_) {
-      if (partition.is_synced)
+      // An empty file would pass for an empty partition in a cut from before its removal.
+      auto was_never_copied = has_ended(partition) && !partition.state.index();
+      if (partition.is_synced || was_never_copied)
         continue;
       auto path = log_file_of(directory, id);
       if (!std::ofstream{path, std::ios::binary | std::ios::app}) // a partition without entries needs its file too
@@ -316,6 +329,12 @@ private:
     return cut->report.milliseconds;
   }
 
+  failure_or<done> append_control(partition_id id, bytes payload) {
+    auto line = to_line({next_index(id), raft_term{1}, {}, entry_kind::control, {}, std::move(payload)});
+    line.pop_back();
+    return append(id, line);
+  }
+
   /// A survivor may predate a split or merge. The map decides who owns a key, so its log gets the steps that it lacks.
   failure_or<done> append_missed_steps() {
     for (const auto& partition : map().partitions)
@@ -329,9 +348,7 @@ private:
                            fmt::format("no surviving replica of partition {} has the keys that operation {} has moved "
                                        "there: restore a backup instead",
                                        partition.id.value(), operation.id.value())};
-          auto line = to_line({next_index(partition.id), raft_term{1}, {}, entry_kind::control, {}, encode(change)});
-          line.pop_back();
-          if (auto appended = append(partition.id, line); !appended)
+          if (auto appended = append_control(partition.id, encode(change)); !appended)
             return appended;
         }
       }
@@ -363,7 +380,8 @@ private:
   std::map<partition_id, archived_partition> partitions_; ///< All that have existed since the backup began.
   std::map<std::string, verified_state> new_states_;      ///< By path.
   std::uint64_t last_state_time_ = 0;
-  std::ofstream file_; ///< One at a time, because there may be more partitions than file descriptors.
+  std::vector<partition_id> dropped_; ///< Left out of a salvage.
+  std::ofstream file_;                ///< One at a time, because there may be more partitions than file descriptors.
   std::optional<partition_id> open_file_of_;
 };
 
@@ -407,6 +425,10 @@ failure_or<done> backup_writer::seal_salvage(std::uint64_t milliseconds,
                                              bool prefers_latest) {
   return catch_backup_errors(implementation_->directory,
                              [&] { return implementation_->seal_salvage(milliseconds, incomplete, prefers_latest); });
+}
+
+failure_or<done> backup_writer::drop_partition(partition_id id) {
+  return catch_backup_errors(implementation_->directory, [&] { return implementation_->drop_partition(id); });
 }
 
 std::uint64_t backup_writer::last_time(partition_id id) const {

@@ -418,7 +418,7 @@ void resume_cluster(const options& opts) {
   const auto counts = actor_json::parse(api.request("counting the actors", "GET", "/v1/actors"));
   auto backup_time = counts.value("paused_backup_time_ms", actor_json{});
   if (backup_time.is_null()) // no success, because a leader that has just started does not know of a pause yet
-    throw rejection("no leader reports a pause, so nothing was resumed. If the nodes have just started, try again");
+    throw rejection("the cluster is not paused, as far as its leaders know. If they have just started, try again");
   table due{{{"TYPE", "type"},
              {"MESSAGES", "outbox", true},
              {"EFFECTS", "effects", true},
@@ -434,6 +434,9 @@ void resume_cluster(const options& opts) {
                    + ", with this open work:");
     screen{}.write(due);
   }
+  if (counts.value("is_backup_inconsistent", false))
+    std::cerr << "! The backup is an INCONSISTENT salvage, so messages between actors may be lost or repeated.\n"
+                 "  Reconcile the interval that this names: kommanderctl backup check DIR\n";
   confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done since the backup.");
   api.request("the resumption", "POST", "/v1/actor-repairs/resume_cluster");
   if (opts.json)

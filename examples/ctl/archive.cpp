@@ -107,6 +107,7 @@ private:
     if (!all || !is_own_directory(all->back().directory))
       return;
     const auto& newest = all->back();
+    cluster_id_ = newest.cluster;
     auto writer = backup_writer::reopen(newest.directory, show_in(copier_.status_line));
     copier_.status_line.end();
     if (!writer)
@@ -117,7 +118,7 @@ private:
     prune();
   }
 
-  /// Only a local error or a rejected credential ends the command. Everything else may pass.
+  /// Only a local error, a rejected credential or another cluster ends the command. Everything else may pass.
   void step() {
     try {
       if (current_)
@@ -142,12 +143,21 @@ private:
                       text));
   }
 
+  /// Nodes that have lost all their disks begin an empty cluster, whose backups must not displace the real ones.
+  node_status refresh() {
+    auto status = copier_.refresh();
+    if (status.random_cluster_id.empty())
+      throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet, or runs release 0.10"};
+    if (cluster_id_ != 0 && status.random_cluster_id != fmt::format("{:016x}", cluster_id_))
+      throw rejection(
+        fmt::format("the nodes belong to another cluster than the archive, as after a restore or the loss "
+                    "of all disks. Keep {} for a restore, and name a new directory",
+                    opts_.directory));
+    return status;
+  }
+
   void extend_current() {
-    auto cluster = copier_.refresh().random_cluster_id;
-    if (cluster.empty())
-      throw rejection("the nodes run release 0.10, which retains no entries for an archive: upgrade them first");
-    if (cluster != fmt::format("{:016x}", current_->writer.map().cluster))
-      return abandon_current("the nodes belong to another cluster now, as after a restore");
+    refresh();
     copier_.renew_archive(name_, *current_, sealed_ms_);
     try {
       copier_.copy_logs(*current_, false);
@@ -176,8 +186,9 @@ private:
   /// The current backup keeps growing meanwhile, and ends after the first time of the new one.
   void begin_backup() {
     next_backup_at_ = clock::now() + new_backup_backoff;
-    auto status = copier_.refresh();
-    auto directory = (fs::path{opts_.directory} / directory_name(status.clock.milliseconds())).string();
+    auto status = refresh();
+    auto now = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
+    auto directory = (fs::path{opts_.directory} / directory_name(now)).string();
     if (fs::exists(directory))
       return;
     create_backup_directory(directory);
@@ -201,6 +212,7 @@ private:
     if (current_)
       close_current(next.milliseconds);
     sealed_ms_ = next.milliseconds;
+    cluster_id_ = next.writer.map().cluster;
     current_.emplace(std::move(next));
     prune();
   }
@@ -233,6 +245,7 @@ private:
   backup_copier copier_{cluster_, opts_};
   std::optional<open_backup> current_; ///< Unset before the first backup, and after a gap.
   std::uint64_t sealed_ms_ = 0;        ///< Latest restorable time.
+  std::uint64_t cluster_id_ = 0;       ///< Of the archive's newest backup. 0: unknown.
   clock::time_point next_backup_at_{};
   std::string last_problem_;
 };

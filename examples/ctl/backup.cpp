@@ -11,8 +11,10 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -68,6 +70,34 @@ fs::path temporary_directory() {
   const auto* configured = std::getenv("TMPDIR");
   return configured != nullptr && *configured != '\0' ? configured : "/var/tmp"; // /tmp is often in memory
 }
+
+/// Keeps a node from starting on a data directory, even if this process is killed before it has written a log.
+class restore_marker {
+public:
+  explicit restore_marker(const fs::path& data_dir) : path_{data_dir / "restoring"} {
+    if (!std::ofstream{path_})
+      throw rejection(fmt::format("cannot create {}: {}", path_.string(), std::strerror(errno)));
+    sync_directory();
+  }
+
+  restore_marker(const restore_marker&) = delete;
+
+  ~restore_marker() {
+    std::error_code ignored;
+    fs::remove(path_, ignored);
+    sync_directory(); // or a crash could bring the marker back to a node that has voted
+  }
+
+private:
+  void sync_directory() const {
+    if (auto directory = ::open(path_.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); directory >= 0) {
+      ::fsync(directory);
+      ::close(directory);
+    }
+  }
+
+  fs::path path_;
+};
 
 /// The backup that `check` or `restore` reads.
 class backup_input {
@@ -149,36 +179,55 @@ void create_backup_directory(const std::string& directory) {
     throw wrong_usage("DIR: " + directory + ": " + error.message());
 }
 
+backup_report write_backup_directory(const std::string& directory, const std::function<backup_report()>& write) {
+  create_backup_directory(directory);
+  try {
+    return write();
+  } catch (...) {
+    remove_files(directory);
+    throw;
+  }
+}
+
 void create_backup(const options& opts) {
   if (is_pipe(opts))
     return create_piped_backup(opts);
-  create_backup_directory(opts.directory);
-  session cluster{opts.connection};
-  auto report = take_backup(cluster, opts, opts.directory, nullptr);
+  auto report = write_backup_directory(opts.directory, [&] {
+    session cluster{opts.connection};
+    return take_backup(cluster, opts, opts.directory, nullptr);
+  });
   print_report(opts, report, "Backup of " + format_precise_time(report.milliseconds) + " in " + opts.directory + ".");
 }
 
 void verify_backup(const options& opts) {
   backup_input input{opts, temporary_directory()};
-  auto report = value_or_exit(check_backup(input.source));
+  backup_report report;
+  auto checks_all = opts.until == 0 && !is_pipe(opts);
+  if (!checks_all)
+    report = value_or_exit(check_backup(input.source));
   auto intervals = value_or_exit(list_backups(input.source.directory));
-  std::uint64_t covered = 0;
-  for (const auto& each : intervals) {
-    if (opts.until == 0 && &each != &intervals.back())
-      value_or_exit(check_backup({each.directory, 0, nullptr, input.source.progress}));
-    if (covered != 0 && each.first > covered + 1)
+  if (checks_all)
+    for (const auto& each : intervals)
+      report = value_or_exit(check_backup({each.directory, 0, nullptr, input.source.progress}));
+  for (std::size_t i = 1; i < intervals.size(); ++i) {
+    const auto& earlier = intervals[i - 1];
+    const auto& later = intervals[i];
+    if (!earlier.error.empty())
+      continue;
+    if (later.cluster != earlier.cluster)
+      report.warnings.push_back(later.directory + " is of another cluster than the backup before it");
+    else if (later.first > earlier.last + 1)
       report.warnings.push_back(fmt::format("There is a gap: no time between {} and {} can be restored",
-                                            format_precise_time(covered), format_precise_time(each.first)));
-    covered = each.last;
+                                            format_precise_time(earlier.last), format_precise_time(later.first)));
   }
   input.status_line.end();
   print_report(opts, report, "The backup of " + format_precise_time(report.milliseconds) + " is complete.", intervals);
 }
 
 void restore(const options& opts) {
-  auto members = initial_members(opts);
-  auto self = std::ranges::find(members, opts.node, &node_info::name);
-  if (self == members.end())
+  auto nodes = initial_members(opts);
+  auto self = std::ranges::find(nodes, opts.node, &node_info::name);
+  if (self == nodes.end())
     throw wrong_usage("--initial-members does not name " + opts.node + ": list all nodes of the new cluster");
   auto files = value_or_exit(kommander::data_directory::at(opts.data_dir));
   value_or_exit(files.lock());
@@ -186,23 +235,24 @@ void restore(const options& opts) {
   ownership_guard owner{opts.data_dir};
   ownership_guard log_owner{path};
   ownership_guard store_owner{files.store()};
-  require_empty("--data-dir", path);
-  require_empty("--data-dir", files.store());
-  if (is_pipe(opts))
-    value_or_exit(files.create());
+  require_empty("the log's directory", path);
+  require_empty("the store's directory", files.store());
+  if (!is_pipe(opts))
+    value_or_exit(list_backups(opts.directory)); // a mistyped name must not leave a directory behind
+  value_or_exit(files.create());
+  restore_marker marker{opts.data_dir};
   backup_input input{opts, opts.data_dir};
   auto created_log = false; // another process may create a log there while the backup is verified
   auto log = [&]() -> failure_or<std::unique_ptr<wal>> {
     // The empty directory shows the server that the store was not lost.
-    for (const auto& created : {files.create(), kommander::make_private_directory(files.store())})
-      if (!created)
-        return created.error();
+    if (auto created = kommander::make_private_directory(files.store()); !created)
+      return created.error();
     auto was_empty = !may_hold_log(path);
     auto opened = wal_by_name(opts.wal_adapter, path)();
     created_log = was_empty && opened.ok();
     return opened;
   };
-  auto report = restore_offline(log, {input.source, self->id, members, files.store()});
+  auto report = restore_offline(log, {input.source, self->id, nodes, files.store()});
   input.status_line.end();
   if (!report) {
     if (created_log)
@@ -212,10 +262,10 @@ void restore(const options& opts) {
   print_report(opts, *report,
                fmt::format("{} has the share of {} in the backup of {}.", opts.data_dir, opts.node,
                            format_precise_time(report->milliseconds)));
-  if (members.size() > 1)
+  if (nodes.size() > 1)
     std::cerr << "\nRun the same command for each other member. The cluster begins when all of them have started.";
   std::cerr << "\nStart this node with --data-dir " << opts.data_dir << " --node-name " << opts.node
-            << " --initial-members " << member_list(members) << '\n';
+            << " --initial-members " << member_list(nodes) << '\n';
 }
 
 } // namespace ctl

@@ -94,16 +94,16 @@ http_client* backup_copier::connect(raft_id id, std::string& reasons) {
 std::vector<raft_id> backup_copier::hosts_of(partition_id id, const partition_map& map) {
   const auto* partition = is_removed(map, id) ? nullptr : map.find(id);
   auto placement = partition != nullptr ? partition->placement : partition_placement{};
-  auto members = roster_.members;
-  std::erase_if(members, [&](const member_info& x) { return !placement.hosts(x.id); });
+  auto candidates = roster_.members;
+  std::erase_if(candidates, [&](const member_info& x) { return !placement.hosts(x.id); });
   // Read-only members and new replicas may lag, and a replica that moves away loses its log.
-  std::ranges::stable_sort(members, {}, [&](const member_info& x) {
+  std::ranges::stable_sort(candidates, {}, [&](const member_info& x) {
     auto moves = !placement.former.empty() && !(placement.votes(x.id) && std::ranges::count(placement.former, x.id));
     auto is_source = sources_.contains(id) && sources_.at(id) == x.id;
     return std::tuple{is_suspect(x.id), !is_source, x.read_only || x.role != member_role::voter || moves};
   });
   std::vector<raft_id> hosts;
-  for (const auto& member : members)
+  for (const auto& member : candidates)
     hosts.push_back(member.id);
   return hosts;
 }
@@ -327,22 +327,23 @@ void backup_copier::renew_archive(const std::string& name, const open_backup& ba
   }
 }
 
-void backup_copier::report_backup(std::uint64_t milliseconds) {
+void backup_copier::report_backup(std::uint64_t time_ms) {
   for (const auto& member : roster_.members)
-    post(member.id, "/v1/backups", value::object({{"time_ms", milliseconds}}).json());
+    post(member.id, "/v1/backups", value::object({{"time_ms", time_ms}}).json());
 }
 
 // -- helpers of the commands ------------------------------------------------------------------------------------------
 
-std::string format_precise_time(std::uint64_t milliseconds) {
-  return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03} UTC", fmt::gmtime(static_cast<std::time_t>(milliseconds / 1000)),
-                     milliseconds % 1000);
+std::string format_precise_time(std::uint64_t time_ms) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03} UTC", fmt::gmtime(static_cast<std::time_t>(time_ms / 1000)),
+                     time_ms % 1000);
 }
 
 void require_empty(const std::string& what, const std::string& directory) {
   std::error_code error;
   if (!files_in(directory, error).empty())
-    throw wrong_usage(what + " " + directory + " is not empty. Name a new directory");
+    throw wrong_usage(what + " " + directory
+                      + " is not empty, and nothing is overwritten. Move it aside, or name another one");
   if (error)
     throw wrong_usage(what + " " + directory + ": " + error.message());
 }

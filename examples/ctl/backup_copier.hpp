@@ -64,7 +64,7 @@ public:
   void renew_archive(const std::string& name, const open_backup& backup, std::uint64_t sealed_ms);
 
   /// Tells all nodes that a backup is complete, for their metrics.
-  void report_backup(std::uint64_t milliseconds);
+  void report_backup(std::uint64_t time_ms);
 
   /// Returns the members that may have a partition, the most promising first.
   std::vector<kommander::raft_id> hosts_of(kommander::partition_id id, const kommander::partition_map& map);
@@ -94,13 +94,17 @@ private:
 };
 
 /// Returns a time such as "2027-01-04 08:30:00.250 UTC", which `--until` accepts.
-std::string format_precise_time(std::uint64_t milliseconds);
+std::string format_precise_time(std::uint64_t time_ms);
 
 /// Throws `command_exit` unless the directory is new or empty. What a fresh volume or a failed start leaves is ignored.
 void require_empty(const std::string& what, const std::string& directory);
 
 /// Creates an empty directory that only its owner can read. Throws `command_exit`.
 void create_backup_directory(const std::string& directory);
+
+/// Creates the directory, and runs `write`. If that throws, its files are removed, so that the command can be repeated.
+kommander::backup_report write_backup_directory(const std::string& directory,
+                                                const std::function<kommander::backup_report()>& write);
 
 /// Keeps the directory itself, which may be a mount point or a symbolic link.
 void remove_files(const std::string& directory);

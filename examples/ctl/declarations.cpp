@@ -67,9 +67,10 @@ std::uint64_t parse_time(const std::string& name, const std::string& text) {
       return 1000 * static_cast<std::uint64_t>(time.time_since_epoch().count())
              + std::stoull((found[7].str() + "000").substr(0, 3));
   }
-  throw CLI::ValidationError{name, text
-                                     + " is not a time with a zone. Write it as '2027-01-04 11:30:00 UTC', as "
-                                       "2027-01-04T12:30:00.250+01:00, or in milliseconds since 1970"};
+  throw CLI::ValidationError{
+    name, text
+            + " is not a time with the zone UTC or an offset. Write it as '2027-01-04 11:30:00 UTC', as "
+              "2027-01-04T12:30:00.250+01:00, or in milliseconds since 1970"};
 }
 
 /// Declares a repeatable option. Each use takes one value, so that it does not swallow the arguments after it.
@@ -494,7 +495,8 @@ private:
     };
     auto& entries = add_raw("show", "Show the committed entries of a partition", show_log, "read");
     add_partition(entries);
-    entries.add_option("--from", out_.first_index, "First entry (default: 1)")->option_text("INDEX");
+    entries.add_option("--from", out_.first_index, "First entry (default: the oldest retained one)")
+      ->option_text("INDEX");
     entries.add_flag("-f,--follow", out_.follows, "Wait for new entries");
     add_count(entries);
     auto& proposal = add_raw("propose", "Append an entry to the log of a partition", propose_entry, "write");
@@ -640,6 +642,7 @@ private:
                              "New directory for the backup");
     salvage.get_option("DIR")->check(reject_pipe);
     salvage.add_flag("--latest", out_.prefers_latest, "Keep every surviving entry, even if that is inconsistent");
+    salvage.add_flag("--force", out_.force, "Give up the partitions that have no surviving replica");
     salvage.footer("Start all nodes that still have their disk, and stop the clients. Then restore the result.");
     auto& check_command = add(backup, "check", "Verify a backup or an archive, and list its restorable times",
                               verify_backup, access_level::none);

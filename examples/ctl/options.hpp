@@ -91,7 +91,7 @@ struct options {
   std::uint64_t pages = 0;                  ///< Refreshes of `top`. 0: unlimited on a terminal, otherwise one.
 
   std::uint64_t lines = 0;       ///< Maximum lines of `events`, `log`, `list` and `watch`. 0: unlimited.
-  std::uint64_t first_index = 1; ///< First entry of `log`.
+  std::uint64_t first_index = 0; ///< First entry of `log`. 0: the oldest retained one.
   bool follows = false;          ///< True if `log` waits for new entries.
 
   std::string target_adapter = "segment"; ///< Backend that `disk copy` converts to.

@@ -59,6 +59,7 @@ public:
   explicit salvage(const options& opts) : opts_{opts} {}
 
   backup_report run() {
+    cluster_.prefer_newest_roster();
     auto status = copier_.refresh();
     survey(status.random_cluster_id);
     open_backup backup{opts_.directory, {opts_.directory, status.machine_name}};
@@ -69,15 +70,24 @@ public:
       copy_running_log(backup, system_partition);
       has_new_partitions = false;
       for (auto id : backup.writer.open_partitions())
-        if (!copied_.contains(id)) {
+        if (!copied_.contains(id) && !is_dropped(id)) {
           copy_base(backup, id);
           has_new_partitions = true;
         }
     }
-    for (auto id : backup.writer.open_partitions())
-      copy_running_log(backup, id);
+    for (auto id : backup.writer.open_partitions()) {
+      if (!is_dropped(id))
+        copy_running_log(backup, id);
+      else if (!backup.writer.map().was_removed(id)) // the target of a split goes with its source
+        value_or_exit(backup.writer.drop_partition(id));
+    }
     copier_.status_line.show("verifying");
-    value_or_exit(backup.writer.seal_salvage(backup.milliseconds, incomplete_, opts_.prefers_latest));
+    auto sealed = backup.writer.seal_salvage(backup.milliseconds, incomplete_, opts_.prefers_latest);
+    if (!sealed && sealed.error().code == status::errored)
+      throw rejection(sealed.error().message
+                      + ". The surviving copies of the map and of that partition are from different times. Start "
+                        "further nodes, or restore a backup");
+    value_or_exit(std::move(sealed));
     copier_.status_line.end();
     auto report = backup.writer.report();
     describe_losses(backup, report);
@@ -101,6 +111,7 @@ private:
         missing_.push_back(cluster_.name_of(member.id));
         continue;
       }
+      present_.push_back(cluster_.name_of(member.id));
       clock_ms_ = std::max(clock_ms_, status->clock.milliseconds());
       for (const auto& replica : status->partitions)
         if (replica.code == status::success && replica.last)
@@ -112,12 +123,16 @@ private:
       });
   }
 
+  [[nodiscard]] bool is_dropped(partition_id id) const {
+    return opts_.force && !found_.contains(id);
+  }
+
   const survivors& survivors_of(partition_id id) {
     if (!found_.contains(id))
       throw rejection(
         fmt::format("no running node has a replica of partition {}. Start all nodes that still have their "
-                    "disk, with their client and HTTP ports. Otherwise restore a backup",
-                    id.value()));
+                    "disk, with their client and HTTP ports. Otherwise restore a backup{}",
+                    id.value(), id ? ", or give up that partition with --force" : ""));
     return found_.at(id);
   }
 
@@ -159,19 +174,26 @@ private:
   void describe_losses(const open_backup& backup, backup_report& report) {
     auto& warnings = report.warnings;
     if (!missing_.empty())
-      warnings.push_back("Nothing was taken from " + join_names(missing_)
-                         + ". If one of them still has its disk, start it, and salvage again");
+      warnings.push_back(fmt::format("This has the data of {}, but not of {}. If any other node still has its disk, "
+                                     "even one that has joined later, start it, add it to --node, and salvage again",
+                                     join_names(present_), join_names(missing_)));
+    auto map = backup.writer.map();
+    for (const auto& [id, partition] : found_)
+      if (id && map.find(id) == nullptr && !map.was_removed(id))
+        warnings.push_back(
+          fmt::format("Partition {} is left out, because the surviving map is older than it", id.value()));
     for (const auto& [id, committed_ms] : incomplete_)
-      warnings.push_back(fmt::format("Partition {} comes from {}, and ends at {}. Any later writes to it are lost",
-                                     id.value(), cluster_.name_of(found_.at(id).replicas.front().node),
+      warnings.push_back(fmt::format("Partition {} has lost its majority. Its best copy, on {}, ends at {}", id.value(),
+                                     cluster_.name_of(found_.at(id).replicas.front().node),
                                      format_precise_time(backup.writer.last_time(id))));
     std::uint64_t dropped = 0;
     for (const auto& each : report.partitions)
       dropped += backup.writer.next_index(each.partition).value() - 1 - each.last.value();
     if (dropped > 0)
-      warnings.push_back(fmt::format("This consistent backup leaves out {} later {} that survived. To keep them, and "
-                                     "accept an inconsistent backup, add --latest",
-                                     dropped, dropped == 1 ? "entry" : "entries"));
+      warnings.push_back(fmt::format(
+        "This consistent backup omits all writes after {}, including {} {} that survived. To keep them, and "
+        "accept an inconsistent backup, add --latest",
+        format_precise_time(report.milliseconds), dropped, dropped == 1 ? "entry" : "entries"));
   }
 
   const options& opts_;
@@ -181,6 +203,7 @@ private:
   std::set<partition_id> copied_; ///< Partitions that have their state, or need none.
   /// Those without a majority, with the time of their last committed entry.
   std::map<partition_id, std::uint64_t> incomplete_;
+  std::vector<std::string> present_; ///< Names of the members that have responded.
   std::vector<std::string> missing_; ///< Names of the members that contribute nothing.
   std::uint64_t clock_ms_ = 0;       ///< Latest clock of the survivors.
 };
@@ -188,15 +211,16 @@ private:
 } // namespace
 
 void salvage_cluster(const options& opts) {
-  create_backup_directory(opts.directory);
-  try {
-    auto report = salvage{opts}.run();
-    print_report(opts, report,
-                 fmt::format("{} backup of {} in {}.", report.doubt ? "Inconsistent" : "Consistent",
-                             format_precise_time(report.milliseconds), opts.directory));
-  } catch (const copy_failure& failed) {
-    throw rejection("no backup: " + failed.text());
-  }
+  auto report = write_backup_directory(opts.directory, [&] {
+    try {
+      return salvage{opts}.run();
+    } catch (const copy_failure& failed) {
+      throw rejection("no backup: " + failed.text());
+    }
+  });
+  print_report(opts, report,
+               fmt::format("{} backup of {} in {}.", report.doubt ? "Inconsistent" : "Consistent",
+                           format_precise_time(report.milliseconds), opts.directory));
 }
 
 } // namespace ctl

@@ -80,6 +80,28 @@ failure_or<raft_actor> session::connect_to(const endpoint& address) {
   return connections_.emplace(address, *node).first->second;
 }
 
+/// Another cluster may have taken over a member's address, as in a restore drill.
+failure_or<raft_actor> session::connect_within_cluster(const endpoint& address) {
+  auto node = connect_to(address);
+  std::unique_lock lock{mutex_};
+  if (!node || verified_.contains(address))
+    return node;
+  lock.unlock();
+  auto status = call_unchecked(*node, get_status{{system_partition}}, rpc_timeout);
+  if (!status || status->random_cluster_id.empty()) // the next request reports the problem
+    return node;
+  lock.lock();
+  if (cluster_id_.empty())
+    cluster_id_ = status->random_cluster_id;
+  if (status->random_cluster_id != cluster_id_) {
+    connections_.erase(address);
+    return failure{status::errored,
+                   to_string(address) + " belongs to another cluster than the first node that responded"};
+  }
+  verified_.insert(address);
+  return node;
+}
+
 bool session::has_failed(const raft_actor& node) {
   auto replica = ask(node, get_partition_status{system_partition});
   return replica && replica->code == status::success && replica->role == raft_role::failed;
@@ -116,7 +138,7 @@ raft_actor session::any_node() {
   raft_actor stale_node;
   while (auto address = next_untried(tried)) {
     tried.insert(*address);
-    auto node = connect_to(*address);
+    auto node = connect_within_cluster(*address);
     if (node && is_stale(*address, *node)) {
       stale_node = *node;
       continue;
@@ -172,7 +194,7 @@ failure_or<raft_actor> session::node_if_known(raft_id id) {
   auto address = client_port_of(id);
   if (address.port == 0)
     return failure{status::errored, "the client port of " + name_of(id) + " is not known. Start it with --client-port"};
-  return connect_to(address);
+  return connect_within_cluster(address);
 }
 
 raft_actor session::connected_node(raft_id id) {
@@ -189,6 +211,7 @@ void session::forget(const raft_actor& node) {
       if (auto found = std::ranges::find(known_, address); found != known_.end())
         std::rotate(found, found + 1, known_.end()); // try the other nodes first
       stale_.erase(address);
+      verified_.erase(address);
       connections_.erase(address);
       return;
     }
@@ -211,6 +234,30 @@ membership session::members() {
     throw rejection(no_cluster_message(view, read(get_status{})));
   update_members(view);
   return view;
+}
+
+void session::prefer_newest_roster() {
+  auto newest = members();
+  auto view_at = [this](const endpoint& address) -> failure_or<membership> {
+    auto node = connect_within_cluster(address);
+    return node ? ask(*node, get_membership{}) : node.error();
+  };
+  for (std::set<endpoint> tried;;) {
+    std::map<endpoint, std::future<failure_or<membership>>> pending;
+    while (auto address = next_untried(tried)) {
+      tried.insert(*address);
+      pending.emplace(*address, std::async(std::launch::async, view_at, *address));
+    }
+    if (pending.empty())
+      return;
+    for (auto& [address, response] : pending)
+      if (auto view = response.get(); view && view->roster.version > newest.roster.version) {
+        newest = *std::move(view);
+        update_members(newest);
+        std::lock_guard lock{mutex_};
+        std::iter_swap(known_.begin(), std::ranges::find(known_, address));
+      }
+  }
 }
 
 void session::update_members(const membership& view) {
@@ -248,6 +295,7 @@ std::string session::name_of(raft_id id) {
 client_actor session::start_client() {
   client_config settings{.nodes = {}, .security = options_.security, .connect_timeout = rpc_timeout};
   std::lock_guard lock{mutex_};
+  settings.random_cluster_id = cluster_id_;
   for (const auto& address : known_)
     if (std::ranges::count(settings.nodes, address, &client_node::address) == 0)
       settings.nodes.push_back({.address = address});

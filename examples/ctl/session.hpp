@@ -103,6 +103,10 @@ public:
   /// Returns the membership as seen by `any_node`.
   kommander::membership members();
 
+  /// Asks all nodes that it can find, and makes `any_node` prefer the one with the newest roster. Without a majority, a
+  /// node that was down cannot catch up.
+  void prefer_newest_roster();
+
   /// Returns the member with this name or number. Throws `command_exit` if there is none.
   kommander::member_info find_member(const std::string& text);
 
@@ -136,6 +140,7 @@ private:
     config();
   };
 
+  kommander::failure_or<kommander::raft_actor> connect_within_cluster(const kommander::endpoint& address);
   kommander::endpoint client_port_of(kommander::raft_id id); ///< The port is 0 if unknown.
   bool awaits_port_of(kommander::raft_id id);
   bool is_stale(const kommander::endpoint& address, const kommander::raft_actor& node);
@@ -155,6 +160,8 @@ private:
   std::map<kommander::raft_id, kommander::endpoint> reached_;
   std::optional<std::chrono::steady_clock::time_point> port_deadline_; ///< Unset until the first wait for a port.
   kommander::membership members_;
+  std::string cluster_id_;                 ///< Random id of the first cluster that has responded. Empty: none yet.
+  std::set<kommander::endpoint> verified_; ///< Connections that lead to that cluster.
 };
 
 // -- implementation ---------------------------------------------------------------------------------------------------

@@ -1,4 +1,5 @@
 // Commands that print an HTTP stream: node events or log entries.
+#include "backup_copier.hpp"
 #include "commands.hpp"
 #include "http_client.hpp"
 #include "output.hpp"
@@ -26,7 +27,9 @@ std::string payload_preview(std::string_view base64) {
 }
 
 std::string entry_row(const nlohmann::ordered_json& entry) {
-  return escaped(fmt::format("{:>10}  {:>4}  {:<13}  {:<12}  {}", entry.at("index").dump(), entry.at("term").dump(),
+  auto time = entry.value("time_ms", std::uint64_t{0});
+  return escaped(fmt::format("{:>10}  {:>4}  {:<27}  {:<13}  {:<12}  {}", entry.at("index").dump(),
+                             entry.at("term").dump(), time != 0 ? format_precise_time(time) : "",
                              entry.value("kind", ""), entry.value("type", ""),
                              payload_preview(entry.value("payload_base64", ""))));
 }
@@ -36,6 +39,13 @@ std::string event_row(const std::string& name, const nlohmann::ordered_json& fie
   for (const auto& field : fields.items())
     result += " " + field.key() + "=" + field.value().dump();
   return result;
+}
+
+/// Returns 0 if the node does not say, which also asks for the beginning of a log.
+std::uint64_t first_retained_index(session& cluster, raft_id member, partition_id partition) {
+  auto node = cluster.node_if_known(member);
+  auto status = node ? cluster.ask(*node, get_partition_status{partition}) : node.error();
+  return status ? status->first.value() : 0;
 }
 
 /// Prints stream lines up to a limit.
@@ -92,7 +102,7 @@ void show_log(const options& opts) {
     auto entry = nlohmann::ordered_json::parse(text);
     next = entry.at("index").get<std::uint64_t>() + 1;
     if (!opts.json && out.lines == 0)
-      std::cout << "     INDEX  TERM  KIND           TYPE          PAYLOAD\n";
+      std::cout << "     INDEX  TERM  TIME                         KIND           TYPE          PAYLOAD\n";
     return out.print(opts.json ? escaped_json(text) : entry_row(entry));
   };
   auto path = fmt::format("/v1/partitions/{}/log?follow={}&from=", *opts.partition, opts.follows ? 1 : 0);
@@ -100,6 +110,8 @@ void show_log(const options& opts) {
   for (const auto& member : roster.members) // on failover, resume after the last printed entry
     try {
       http_client node{cluster, opts, member};
+      if (next == 0)
+        next = first_retained_index(cluster, member.id, partition_id{*opts.partition});
       http_result response;
       do // a node ends each stream after an hour
         response = node.read_lines(path + std::to_string(next), print);

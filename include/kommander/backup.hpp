@@ -103,6 +103,10 @@ public:
   /// The first call fails with `errored` if the partitions contradict the map at that time; try a later one then.
   failure_or<done> seal(std::uint64_t milliseconds);
 
+  /// Removes a partition without a surviving replica from a salvage, which makes that inconsistent. Its keys get no owner.
+  /// Call it after the last entry of partition 0.
+  failure_or<done> drop_partition(partition_id id);
+
   /// Seals a new backup in which the `incomplete` partitions have only the log of their best surviving replica. Each has the
   /// time of its last entry that is known to be committed. All others must have their entries up to `milliseconds`.
   ///
@@ -133,6 +137,7 @@ struct backup_interval {
   std::uint64_t last = 0;        ///< Latest time. Equals `first` unless the backup was extended.
   std::uint64_t state_bytes = 0; ///< Size of all state files.
   std::uint64_t log_bytes = 0;   ///< Size of all log files.
+  std::uint64_t cluster = 0;     ///< Random id of its cluster.
   std::string error = {};        ///< Why the manifest is unreadable. If set, the other numbers are 0.
 };
 
@@ -144,7 +149,7 @@ failure_or<std::vector<backup_interval>> list_backups(const std::string& directo
 struct backup_source {
   /// Directory of a backup or an archive. With `stream`, an existing and empty directory for scratch files instead.
   std::string directory;
-  std::uint64_t until = 0;        ///< Time to restore to, or 0 for the latest one.
+  std::uint64_t until = 0;        ///< Time to restore to, or 0 for the latest one. Must select a single cluster.
   std::istream* stream = nullptr; ///< A tar file of a backup's files, or null.
   backup_progress progress = {};  ///< Optional.
 };

@@ -693,6 +693,7 @@ struct actor_counts {
   std::vector<type_counts> types; ///< Every type that some leader knows or stores, sorted.
   /// Set while the cluster is paused after a restore: the time of its backup, since 1970.
   std::optional<std::chrono::milliseconds> paused_backup_time = {};
+  bool is_backup_inconsistent = false; ///< True during that pause if the backup is an inconsistent salvage.
 };
 
 // For `call` and `ask`; see kommander/call.hpp.

@@ -292,6 +292,115 @@ CAF_TEST(a salvage without a common cut keeps every key and says that it is inco
   });
 }
 
+CAF_TEST(a salvage does not step back to before a merge whose source is gone) {
+  auto options = store_nodes(3);
+  options.partitions = 3;
+  with_ready_cluster(options, [](cluster& servers, client&) {
+    put_keys(servers, "k", 100);
+    await_command(servers, "kommanderctl --yes partition merge 1 2 && kommanderctl check"); // partition 3 stays idle
+    servers.kill(0);
+    servers.kill(1);
+    auto backup = "backup=" + servers.scratch() / "salvage";
+    run_script(servers, backup + "\n" + handbook_block("recovery-salvage"), 0, 2);
+    cluster restored{store_nodes(1)};
+    restore_each(restored, "recovery-restore", backup);
+    restored.start_all();
+    await_keys(restored, "k", 100);
+  });
+}
+
+CAF_TEST(a salvage uses a survivor that the first node does not know) {
+  with_ready_cluster(store_nodes(3), [](cluster& servers, client&) {
+    put_keys(servers, "k", 20);
+    await_command(servers, "kommanderctl check");
+    CAF_REQUIRE(servers.terminate(2) == ending{});
+    servers.start(servers.add_node());
+    await_command(servers, "kommanderctl member list | grep 'n4 *up *voter'");
+    put_keys(servers, "new", 20);
+    await_command(servers, "curl -sSf http://" + to_string(servers.http_address(3)) + "/readyz");
+    servers.kill(0);
+    servers.kill(1);
+    servers.start(2);
+    await_command(servers, "kommanderctl member list | grep n3", 2);
+    run_script(servers,
+               "kommanderctl backup salvage both --latest --node " + to_string(servers.client_address(2)) + ","
+                 + to_string(servers.client_address(3)),
+               0, 2);
+    cluster restored{store_nodes(1)};
+    restore_each(restored, "recovery-restore", "backup=" + servers.scratch() / "both");
+    restored.start_all();
+    await_keys(restored, "new", 20);
+  });
+}
+
+CAF_TEST(a salvage gives up a partition without a replica only by force) {
+  with_ready_cluster(store_nodes(3, {"--replication-factor=3"}), [](cluster& servers, client& user) {
+    put_keys(servers, "k", 50);
+    await_command(servers, "kommanderctl partition create --id 9 --replicas 1 && kommanderctl check");
+    std::size_t host = 0;
+    while (std::ranges::count(user.status(host).partitions, partition_id{9}, &partition_status::partition) == 0)
+      ++host;
+    auto second = other_than(host, host);
+    auto survivor = other_than(host, second);
+    servers.kill(host);
+    servers.kill(second);
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup salvage rest", 1, survivor), "--force"));
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup salvage rest --force", 0, survivor), "INCONSISTENT"));
+    cluster restored{store_nodes(1)};
+    restore_each(restored, "recovery-restore", "backup=" + servers.scratch() / "rest");
+    restored.start_all();
+    await_keys(restored, "k", 50);
+  });
+}
+
+CAF_TEST(an archive has the time before a removal) {
+  with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
+    script archiver{servers, "exec kommanderctl backup follow archive"};
+    auto archive = servers.scratch() / "archive";
+    await_archive(archive, archiver);
+    put_keys(servers, "k", 50);
+    auto before = unix_ms() + 1;
+    await_command(servers, "kommanderctl check && kommanderctl --yes partition remove 2 --allow-unowned-keys");
+    await_archive(archive, archiver);
+    CAF_CHECK(!contains(archiver.output(), "GAP"));
+    cluster restored{store_nodes(1)};
+    restore_each(restored, "recovery-until", "archive=" + archive + " time=" + std::to_string(before));
+    restored.start_all();
+    await_keys(restored, "k", 50);
+  });
+}
+
+CAF_TEST(clients ignore a drill at the address of a dead member) {
+  with_ready_cluster(store_nodes(3), [](cluster& servers, client&) {
+    await_command(servers, "kommanderctl put a/k old && kommanderctl backup create night && kommanderctl put a/k new");
+    servers.kill(1);
+    fs::remove_all(servers.data_dir(1));
+    auto only_itself = "--initial-members=n2@" + to_string(servers.raft_address(1));
+    run_script(servers, "kommanderctl backup restore night --node-name n2 --data-dir " + servers.data_dir(1) + " "
+                          + only_itself);
+    auto line = servers.command_line(1);
+    std::ranges::replace_if(
+      line, [](const std::string& word) { return word.starts_with("--initial-cluster="); }, only_itself);
+    servers.process(1) = child{{line, servers.scratch() / "drill"}};
+    await_command(servers, "kommanderctl get a/k | grep old", 1);
+    await_command(servers, "kommanderctl get a/k | grep new");
+    run_script(servers,
+               "set -e; for i in $(seq 30); do kommanderctl put w$i/k v; kommanderctl get a/k | grep new; done");
+    await_keys(servers, "w", 30);
+    await_keys(servers, "w", 0, 1);
+  });
+}
+
+CAF_TEST(no node starts after a restore that was killed before its first write) {
+  cluster servers{store_nodes(1)};
+  script restore{servers, variables_of(servers, 0) + "backup=-; mkfifo input; exec <>input; exec "
+                            + handbook_block("recovery-restore")};
+  CAF_REQUIRE(eventually([&] { return fs::exists(servers.data_dir(0) + "/restoring"); }));
+  restore.process.signal(SIGKILL);
+  restore.status();
+  CAF_CHECK(run_program(servers.scratch(), servers.command_line(0)).says("was interrupted"));
+}
+
 CAF_TEST(a survivor that predates a split gives up the moved keys) {
   auto options = store_nodes(3);
   options.partitions = 1;
@@ -410,6 +519,31 @@ CAF_TEST(a nightly job pipes a backup past a dead node and a truncated one is re
     client user{restored};
     for (std::size_t i = 0; i < restored.size(); ++i)
       CAF_CHECK(user.status(i).partitions.size() <= 4u); // partition 0, and its share of twelve replicas
+  });
+}
+
+CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup) {
+  with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
+    put_keys(servers, "k", 20);
+    run_script(servers, "kommanderctl backup create nights/monday");
+    script archiver{servers, "exec kommanderctl backup follow archive"};
+    await_archive(servers.scratch() / "archive", archiver);
+    servers.kill(0);
+    fs::remove_all(servers.data_dir(0));
+    servers.start(0);
+    CAF_CHECK(archiver.comes_to_say("another cluster"));
+    archiver.process.signal(SIGKILL);
+    archiver.status();
+    await_command(servers, "kommanderctl backup create nights/tuesday");
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "another cluster"));
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup check nights"), "tuesday is of another cluster"));
+
+    cluster restored{store_nodes(1)};
+    auto from_nights = variables_of(restored, 0) + "backup=nights\n" + handbook_block("recovery-restore");
+    CAF_CHECK(contains(run_script(servers, from_nights, 1), "different clusters"));
+    restore_each(restored, "recovery-restore", "backup=" + servers.scratch() / "archive");
+    restored.start_all();
+    await_keys(restored, "k", 20);
   });
 }
 

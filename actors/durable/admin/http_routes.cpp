@@ -243,8 +243,10 @@ typed_json json_of_problem(const actor_problem& x) {
 
 typed_json response_body(const http_request&, const actor_counts& found) {
   auto backup_time = found.paused_backup_time ? std::to_string(found.paused_backup_time->count()) : "null";
-  return json_object({{"paused_backup_time_ms", raw_json(backup_time, R"({"type":"integer","nullable":true})")},
-                      {"types", json_array(found.types, json_of_counts)}});
+  return json_object(
+    {{"paused_backup_time_ms", raw_json(backup_time, R"({"type":"integer","nullable":true})")},
+     {"is_backup_inconsistent", raw_json(found.is_backup_inconsistent ? "true" : "false", R"({"type":"boolean"})")},
+     {"types", json_array(found.types, json_of_counts)}});
 }
 
 typed_json response_body(const http_request& request, const actor_page& found) {

@@ -63,6 +63,7 @@ struct inspection_reader {
     outbox_view outbox{rows, *context.keys};
     count_response found{context.keys->first, context.keys->last, outbox.counts(), type_names(app)};
     found.paused_backup_time = app.supervision->paused_backup_time();
+    found.is_backup_inconsistent = found.paused_backup_time == app.supervision->salvage_time();
     auto audited = counters.backlog_of(context.partition);
     if (audited)
       found.due_timers = audited->due_timers;

@@ -87,9 +87,11 @@ struct count_response {
   std::map<std::string, open_wait> oldest_promises = {};
   std::map<std::string, std::uint64_t> due_timers = {}; ///< By type.
   std::optional<millis> paused_backup_time = {};
+  bool is_backup_inconsistent = false;
 };
-KOMMANDER_FIELDS_AND_TAIL(count_response, (oldest_asks, oldest_promises, due_timers, paused_backup_time), first_hash,
-                          last_hash, rows, types)
+KOMMANDER_FIELDS_AND_TAIL(count_response,
+                          (oldest_asks, oldest_promises, due_timers, paused_backup_time, is_backup_inconsistent),
+                          first_hash, last_hash, rows, types)
 
 /// The response is a `types_response`.
 struct types_query {};

@@ -46,6 +46,7 @@ actor_counts count_scan::counts() const {
       due_timers[type] += number;
     if (each.paused_backup_time)
       all.paused_backup_time = each.paused_backup_time;
+    all.is_backup_inconsistent = all.is_backup_inconsistent || each.is_backup_inconsistent;
   }
   for (auto& [type, each] : counts_by_type(sum, {types_.begin(), types_.end()})) {
     // These are from the last audit, so they may lag behind the counts.

@@ -444,8 +444,10 @@ constexpr std::size_t archive_name_bytes_max = 64;
 void record_backup_time(const http_services& services, const api_request& request) {
   auto node = services.node.handle();
   auto counters = node_local<http_counters>(caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, node.id());
+  // A time in the future would silence the alert.
+  std::uint64_t now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
   if (auto time = request.body.number("time_ms", hlc_timestamp::milliseconds_max); time != 0)
-    counters->last_backup_ms = time;
+    counters->last_backup_ms = std::min(time, now);
 }
 
 api_response report_backup(const http_services& services, const api_request& request) {

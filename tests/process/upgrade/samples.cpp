@@ -215,7 +215,8 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "count_response.oldest_asks",
                                             "count_response.oldest_promises",
                                             "count_response.due_timers",
-                                            "count_response.paused_backup_time"};
+                                            "count_response.paused_backup_time",
+                                            "count_response.is_backup_inconsistent"};
 
 enum class field_set { format_1, format_2, format_3 };
 

@@ -387,7 +387,7 @@ void resume_restored(clerk_node& node) {
                   "resume", "--yes"});
   auto again = kommander::test::run_shell(
     fmt::format("'{}' --node {}:{} backup resume --yes", ctl_path(), node.settings.host, node.settings.client_port));
-  CAF_CHECK(again.status != 0 && again.says("nothing was resumed"));
+  CAF_CHECK(again.status != 0 && again.says("is not paused"));
 }
 
 void finish_open_work(const std::string& directory, bool is_restored = false) {

@@ -162,7 +162,7 @@ broken_upgrade() {
 scale_up() { handbook up; }
 scale_down() { handbook down; }
 scale_up_again() { handbook admit; handbook up; }
-lost_volume() { handbook volume; eventually has_logged ledger-0 'the new disk of ledger-0 has replaced'; }
+lost_volume() { handbook volume; eventually has_logged ledger-1 'the new disk of ledger-0 has replaced'; }
 
 unsafe_changes() {
   local deployed

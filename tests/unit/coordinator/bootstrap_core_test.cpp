@@ -36,8 +36,10 @@ std::vector<raft_id> ids(std::initializer_list<std::uint64_t> numbers, std::uint
   return result;
 }
 
-bootstrap_core first_member(std::uint64_t number, std::vector<raft_id> names, std::uint64_t disk = 1) {
+bootstrap_core first_member(std::uint64_t number, std::vector<raft_id> names, std::uint64_t disk = 1,
+                            std::string restored_backup = {}) {
   bootstrap_options options;
+  options.restored_backup = std::move(restored_backup);
   options.self = id(number, disk);
   options.initial_members = std::move(names);
   options.random = 1000 * number + disk;
@@ -54,6 +56,10 @@ struct neighbours {
 
   void start(std::uint64_t number, std::vector<raft_id> names = ids({1, 2, 3}), std::uint64_t disk = 1) {
     members.insert_or_assign(number, first_member(number, std::move(names), disk));
+  }
+
+  void restore(std::uint64_t number, std::string backup, std::uint64_t disk = 1) {
+    members.insert_or_assign(number, first_member(number, ids({1, 2, 3}), disk, std::move(backup)));
   }
 
   void pass(milliseconds time) {
@@ -175,6 +181,32 @@ CAF_TEST(a member that misses the record learns it from the others) {
   all.pass(seconds{2});
   CAF_CHECK(all.decision(3).has_value());
   CAF_CHECK(all.decision(3) == all.decision(1));
+}
+
+CAF_TEST(members bootstrap only once all have restored the same backup) {
+  neighbours all;
+  all.restore(1, "monday");
+  all.restore(2, "monday");
+  for (const auto* other : {"", "tuesday"}) {
+    all.restore(3, other);
+    all.pass(seconds{10});
+    CAF_CHECK(all.is_undecided() && all.sent.empty());
+    CAF_CHECK(all.members.at(3).rejections().at(raft_id{1}).starts_with("it has restored monday"));
+  }
+  all.restore(3, "monday");
+  all.pass(seconds{2});
+  CAF_CHECK(all.decision(1) && all.decision(2) == all.decision(1) && all.decision(3) == all.decision(1));
+}
+
+CAF_TEST(a restored disk enters only the cluster that has begun with it) {
+  for (std::uint64_t disk : {1, 2}) {
+    neighbours all;
+    all.others[1] = {77, ids({1, 2, 3}, 1)};
+    all.restore(3, "monday", disk);
+    all.pass(seconds{10});
+    CAF_CHECK_EQUAL(all.decision(3).has_value(), disk == 1);
+    CAF_CHECK_EQUAL(all.members.at(3).rejections().empty(), disk == 1);
+  }
 }
 
 CAF_TEST(members with different lists never bootstrap a cluster and each learns the list of the other) {

@@ -122,7 +122,7 @@ CAF_TEST(no timer or message or effect runs through restarts until the cluster i
 
   auto found = count();
   const auto& due = found.types.at(0);
-  CAF_CHECK(found.paused_backup_time == 1'800'000'000'000ms);
+  CAF_CHECK(found.paused_backup_time == 1'800'000'000'000ms && !found.is_backup_inconsistent);
   CAF_CHECK(due.timers == 2 && due.due_timers == 1 && due.effects == 1 && due.outbox == 2);
   auto findings = must(x.call(1, get_diagnosis{})).findings;
   CAF_REQUIRE_EQUAL(findings.size(), 1U);

@@ -118,6 +118,8 @@ struct salvaged_office {
                      testing::cluster_options{.nodes = 1, .log = [log](std::size_t) { return log; }});
     restored->run_for(10s);
     CAF_CHECK_EQUAL(outcomes(), ""); // while it is paused
+    CAF_CHECK(restored->await(restored->ask<actor_counts>(restored->client().inspector(), count_actors{}))
+                .is_backup_inconsistent);
     must(restored->repair({.actor = {}, .kind = repair_kind::resume_cluster}));
     restored->run_for(10s);
   }

@@ -500,7 +500,7 @@ CAF_TEST(each damaged or missing file is found) {
     auto time = copy_all(old, backup);
     auto unfinished = check_backup({backup});
     CAF_REQUIRE(!unfinished);
-    CAF_CHECK(unfinished.error().message.find("no complete backup") != std::string::npos);
+    CAF_CHECK(unfinished.error().message.find("not hold a complete backup") != std::string::npos);
     CAF_REQUIRE(seal_backup(backup, time).ok());
   }
   CAF_REQUIRE(check_backup({backup}).ok());

@@ -1,6 +1,6 @@
 # Restores this pod's share of a backup, unless it has data or its cluster already runs. Runs before each start of a pod.
 data=/var/lib/kommander
-if [ -e $data/restoring ]; then
+if [ -e $data/restoring ]; then # kommanderctl has left it, and no node starts while it exists
   echo "Removing an interrupted restore."
   rm -rf $data/log $data/store $data/kommander-backup-*
   rm $data/restoring
@@ -17,12 +17,8 @@ fi
 restore() {
   kommanderctl backup restore "$1" --node-name "$POD" --initial-members "$MEMBERS" --data-dir $data ${UNTIL:+--until "$UNTIL"}
 }
-touch $data/restoring
-sync $data
 if [ -n "$COMMAND" ]; then
   bash -euo pipefail -c "$COMMAND" | restore -
 else
   restore "$DIRECTORY"
 fi
-rm $data/restoring
-sync $data # or a crash could bring the marker back, and delete a log that has voted
