@@ -526,6 +526,21 @@ std::optional<std::string> database::iterate(const std::string& first, const std
   return last_deleted;
 }
 
+void database::iterate_in_reverse(const std::string& first, const std::string& end, const record_visitor& visit) const {
+  if (first >= end)
+    return;
+  rocksdb::Slice lower_bound{first};
+  rocksdb::Slice upper_bound{end};
+  rocksdb::ReadOptions options;
+  options.iterate_lower_bound = &lower_bound;
+  options.iterate_upper_bound = &upper_bound;
+  auto it = detail::checked_iterator(*db_, options);
+  it->SeekToLast();
+  while (it->Valid() && visit(it->key().ToStringView(), it->value().ToStringView()))
+    it->Prev();
+  require_ok(with_partition(it->status(), first));
+}
+
 /// One iterator gives a consistent view. An explicit snapshot would take RocksDB's mutex and trigger compactions on
 /// release.
 std::optional<std::string> database::scan(const std::string& first, const std::string& end, const record_visitor& visit,

@@ -153,6 +153,9 @@ public:
   std::optional<std::string> iterate(const std::string& first, const std::string& end, const record_visitor& visit,
                                      rocksdb::ReadOptions options = {}) const;
 
+  /// Visits the keys in [`first`, `end`) in descending order.
+  void iterate_in_reverse(const std::string& first, const std::string& end, const record_visitor& visit) const;
+
   /// Like `iterate`, but seeks past tombstones that earlier scans have seen. Stops after about `skipped_max`
   /// consecutive new ones (0: no limit), and then returns the key at which to resume.
   std::optional<std::string> scan(const std::string& first, const std::string& end, const record_visitor& visit,

@@ -51,6 +51,15 @@ public:
     return page;
   }
 
+  std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override {
+    auto rest = partition_reader{slot_, keys, {}}.list(names, keys, [&](const row& each) {
+      require_active_slot();
+      return visit(each);
+    });
+    require_active_slot();
+    return rest;
+  }
+
 private:
   void require_active_slot() const {
     if (is_replaced_)

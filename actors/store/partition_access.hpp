@@ -72,6 +72,9 @@ public:
   [[nodiscard]] virtual deadline_page scan_deadlines(std::uint8_t queue, hash_range keys, const deadline_cursor& first,
                                                      time_span end) const = 0;
 
+  /// Like `partition_rows::list`, but not a snapshot. It visits every row that stays listed throughout the call.
+  virtual std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const = 0;
+
 protected:
   ~deadline_reader() = default;
 };

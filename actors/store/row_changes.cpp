@@ -66,6 +66,29 @@ void row_changes::iterate(const std::string& first, const std::string& end, cons
   visit_changes_before(end);
 }
 
+/// Seeks anew for each row, because the visitor may have changed any.
+void row_changes::iterate_in_reverse(const std::string& first, std::string end, const body_visitor& visit) const {
+  for (;;) {
+    std::optional<std::string> last;
+    std::optional<row_body> body;
+    base_.iterate_rows_in_reverse(first, end, [&](std::string_view row_key, const row_body& stored) {
+      last = row_key;
+      body = stored;
+      return false;
+    });
+    auto changed = std::make_reverse_iterator(rows_.lower_bound(end));
+    while (changed != rows_.rend() && changed->first >= last.value_or(first) && !changed->second.pending.is_set)
+      ++changed;
+    if (changed != rows_.rend() && changed->first >= last.value_or(first)) {
+      last = changed->first;
+      body = changed->second.pending.body;
+    }
+    if (!last || (body && !visit(*last, *body)))
+      return;
+    end = *std::move(last);
+  }
+}
+
 void row_changes::replace(row_map::iterator tracked, std::optional<row_body> body) {
   memory_usage_ += body ? body->value.size() : 0;
   undo_.emplace_back(tracked, std::exchange(tracked->second.pending, change{true, std::move(body)}));
@@ -193,7 +216,12 @@ void entry_writer::scan(const name_range& names, const row_visitor& visit) const
       return false;
     }
   };
-  track_disk_error([&] { changes_.iterate(row_keys.first, row_keys.second, adapter); });
+  track_disk_error([&] {
+    if (names.reverse)
+      changes_.iterate_in_reverse(row_keys.first, row_keys.second, adapter);
+    else
+      changes_.iterate(row_keys.first, row_keys.second, adapter);
+  });
   if (visitor_error)
     std::rethrow_exception(visitor_error);
 }

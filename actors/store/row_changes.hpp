@@ -25,6 +25,7 @@ public:
   /// Both see the buffered changes.
   [[nodiscard]] std::optional<row_body> get(const std::string& row_key);
   void iterate(const std::string& first, const std::string& end, const body_visitor& visit) const;
+  void iterate_in_reverse(const std::string& first, std::string end, const body_visitor& visit) const;
 
   /// Replaces a row, or removes it if `body` is unset.
   void set(std::string row_key, std::optional<row_body> body);

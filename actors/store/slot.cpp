@@ -38,6 +38,20 @@ void slot::iterate_rows(std::string_view first, std::string_view end, const body
   iterate(concat_key(table::rows, first), concat_key(table::rows, end), adapter, options);
 }
 
+void slot::iterate_in_reverse(std::string_view first, std::string_view end, const record_visitor& visit) const {
+  auto adapter = [&](std::string_view key, std::string_view record) {
+    return visit(key.substr(prefix.size()), record);
+  };
+  db.iterate_in_reverse(concat_key(prefix, first), concat_key(prefix, end), adapter);
+}
+
+void slot::iterate_rows_in_reverse(std::string_view first, std::string_view end, const body_visitor& visit) const {
+  auto adapter = [&](std::string_view key, std::string_view record) {
+    return visit(key.substr(sizeof(table)), parse_body_or_fail(db, std::string{record}));
+  };
+  iterate_in_reverse(concat_key(table::rows, first), concat_key(table::rows, end), adapter);
+}
+
 rocksdb::ReadOptions bulk_read_options() {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
@@ -57,8 +71,11 @@ std::optional<row> key_reader::get(std::string_view name) const {
 
 void key_reader::scan(const name_range& names, const row_visitor& visit) const {
   auto [first, end] = row_key_range(key_hash_, names);
-  slot_.iterate_rows(first, end,
-                     [&](std::string_view row_key, const row_body& body) { return visit(body.at(row_key)); });
+  auto adapter = [&](std::string_view row_key, const row_body& body) { return visit(body.at(row_key)); };
+  if (names.reverse)
+    slot_.iterate_rows_in_reverse(first, end, adapter);
+  else
+    slot_.iterate_rows(first, end, adapter);
 }
 
 const key_rows& partition_reader::of(const request_key& key) const {
@@ -74,23 +91,27 @@ std::optional<std::string> partition_reader::list(const name_range& names, hash_
   std::optional<std::string> next;
   std::string last_name;
   std::size_t skipped = 0;
-  slot_.iterate(name_index_lower_bound(first), end ? name_index_lower_bound(*end) : end_of(table::names),
-                [&](std::string_view key, auto) {
-                  auto row_key = row_key_of(key);
-                  if (auto name = row_key.substr(hash_bytes); name != last_name) {
-                    if (skipped >= skipped_rows_max) {
-                      next = std::move(name);
-                      return false;
-                    }
-                    last_name = std::move(name);
-                  }
-                  auto is_in_range = keys.contains(key_hash_of(row_key)) && keys_.contains(key_hash_of(row_key));
-                  if (auto body = is_in_range ? slot_.read_row_body(row_key) : std::nullopt;
-                      matches_index_key(body, key))
-                    return visit(body->at(row_key));
-                  ++skipped;
-                  return true;
-                });
+  auto adapter = [&](std::string_view key, std::string_view) {
+    auto row_key = row_key_of(key);
+    if (auto name = row_key.substr(hash_bytes); name != last_name) {
+      if (skipped >= skipped_rows_max) {
+        next = names.reverse ? last_name : name;
+        return false;
+      }
+      last_name = std::move(name);
+    }
+    auto is_in_range = keys.contains(key_hash_of(row_key)) && keys_.contains(key_hash_of(row_key));
+    if (auto body = is_in_range ? slot_.read_row_body(row_key) : std::nullopt; matches_index_key(body, key))
+      return visit(body->at(row_key));
+    ++skipped;
+    return true;
+  };
+  auto first_key = name_index_lower_bound(first);
+  auto end_key = end ? name_index_lower_bound(*end) : end_of(table::names);
+  if (names.reverse)
+    slot_.iterate_in_reverse(first_key, end_key, adapter);
+  else
+    slot_.iterate(first_key, end_key, adapter);
   return next;
 }
 

@@ -25,6 +25,10 @@ struct slot {
   /// Visits the rows with row keys in [`first`, `end`).
   void iterate_rows(std::string_view first, std::string_view end, const body_visitor& visit,
                     const rocksdb::ReadOptions& options = {}) const;
+
+  /// The same two in descending order.
+  void iterate_in_reverse(std::string_view first, std::string_view end, const record_visitor& visit) const;
+  void iterate_rows_in_reverse(std::string_view first, std::string_view end, const body_visitor& visit) const;
 };
 
 /// Options for reading many rows once, without filling the cache.

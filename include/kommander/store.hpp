@@ -48,6 +48,7 @@ struct name_range {
   std::string prefix = {}; ///< Required prefix; empty matches all names.
   std::string first = {};  ///< Inclusive lower bound; empty for none.
   std::string end = {};    ///< Exclusive upper bound; empty for none.
+  bool reverse = false;    ///< Whether a scan begins at the highest name, and descends.
 };
 
 /// Called for each row; returns false to stop the scan. If it changes rows, the scan sees the changes to later names.
@@ -102,7 +103,7 @@ public:
   [[nodiscard]] virtual const key_rows& of(const request_key& key) const = 0;
 
   /// Visits the `listed` rows with a hash in `keys`, in name order. One call skips only a limited number of other rows,
-  /// and then returns the name to resume from. Returns nothing once the scan is finished.
+  /// and then returns the next call's `first` or, in reverse, its `end`. Returns nothing once the scan is finished.
   virtual std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const = 0;
 
   /// Returns the row count per group, restricted to `machine_query::keys`.
