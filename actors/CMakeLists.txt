@@ -82,7 +82,7 @@ target_link_libraries(kommander_kv_common PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(durable_trim USES common # these two also without RocksDB, for check_value_schema
   ACTORS durable/schema/trim.cpp)
 kommander_module(durable_schema USES common COLD
-  ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
+  ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp durable/schema/index_fields.cpp)
 
 if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
@@ -104,17 +104,19 @@ kommander_module(durable USES common
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
          durable/processor/processor.cpp durable/processor/activation.cpp durable/processor/commit_pipeline.cpp durable/processor/commits.cpp
          durable/processor/inputs.cpp durable/processor/local_delivery.cpp durable/storage/receipts.cpp durable/processor/running_effects.cpp durable/processor/runs.cpp
+         durable/handler/indexes.cpp durable/index/definitions.cpp durable/index/index_builder.cpp durable/index/index_state.cpp
+         durable/index/index_query.cpp
          durable/messaging/staging_area.cpp durable/storage/staging_rows.cpp
          durable/processor/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
          durable/release/release_gate.cpp durable/tracer.cpp durable/processor/subscriptions.cpp)
 kommander_module(durable_http USES common COLD
-  ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
+  ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp durable/admin/query_json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(durable_access USES common
   ACTORS durable/client/batcher_core.cpp durable/client/batcher_actor.cpp
-         durable/client/wait_core.cpp durable/spawn_durable.cpp)
+         durable/client/wait_core.cpp durable/client/finder.cpp durable/spawn_durable.cpp)
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
-         durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
+         durable/admin/index_check.cpp durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
 kommander_module(durable_kit USES durable PART_OF testing COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

@@ -71,6 +71,7 @@ constexpr std::string_view finding_names[] = {
   "effect_backlog",
   "release_outdated",
   "report_incomplete",
+  "index_blocked",
   "restore_paused",
   "unsafe_member_list",
   "upgrade_not_finalized",

@@ -10,6 +10,14 @@ millis exponential_backoff(millis first, std::uint64_t times, millis limit) {
   return std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 30)), limit);
 }
 
+std::optional<std::string> host_context::list(const name_range& names, const row_visitor& visit) const {
+  std::optional<std::string> rest;
+  read(keys.first, [&](const key_rows& rows) {
+    rest = dynamic_cast<const row_storage::deadline_reader&>(rows).list(names, keys, visit);
+  });
+  return rest;
+}
+
 std::optional<bytes> host_context::read_shared(const shared_row_id& id) const {
   std::optional<row> found;
   read(id.key_hash, [&](const key_rows& rows) { found = rows.get(id.name); });

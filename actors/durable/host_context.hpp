@@ -45,7 +45,8 @@ struct host_context {
     return result;
   }
 
-  /// These two block and throw likewise.
+  /// These three block and throw likewise.
+  std::optional<std::string> list(const name_range& names, const row_visitor& visit) const;
   [[nodiscard]] std::optional<bytes> read_shared(const shared_row_id& id) const;
   [[nodiscard]] row_storage::deadline_page read_deadlines(std::uint8_t queue, const row_storage::deadline_cursor& first,
                                                           time_span end) const;

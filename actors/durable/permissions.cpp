@@ -47,8 +47,25 @@ std::string id_prefix_of(std::string pattern) {
   return pattern.ends_with('*') ? pattern.substr(0, pattern.size() - 1) : pattern + '\0';
 }
 
-std::optional<failure> check_batch(const caller& sender, const request_batch& batch,
-                                   const std::vector<detail::http_offer>& offers) {
+struct offer_list {
+  std::vector<detail::http_offer> messages;
+  std::vector<detail::index_offer> indexes;
+
+  [[nodiscard]] bool has_index(const std::string& type, const std::string& name) const {
+    return std::ranges::any_of(indexes, [&](const auto& x) { return x.index->type == type && x.index->name == name; });
+  }
+};
+
+std::optional<failure> check_index_access(const caller& sender, const std::string& type, const std::string& name,
+                                          bool is_offered) {
+  if (is_offered || sender.may_inspect())
+    return std::nullopt;
+  return permission_error(sender, ("the index " + name + " of " + type).substr(0, quoted_bytes_max),
+                          "the grant inspect, because this node does not offer it: add it with durable_options::offer");
+}
+
+std::optional<failure> check_batch(const caller& sender, const request_batch& batch, const offer_list& offered) {
+  const auto& offers = offered.messages;
   std::size_t size = 0;
   for (const auto& each : batch.requests)
     size += each.message.payload.size();
@@ -65,13 +82,18 @@ std::optional<failure> check_batch(const caller& sender, const request_batch& ba
         "administer, because this node does not offer it: add it with durable_options::offer");
     if (auto denied = check_message_access(sender, *offer, batch.actor.name, each.key.has_value()))
       return denied;
+    if (!each.found_by) // the check of an entry would confirm a guess of the indexed values
+      continue;
+    const auto& index = each.found_by->index;
+    if (auto denied = check_index_access(sender, batch.actor.type, index, offered.has_index(batch.actor.type, index)))
+      return denied;
   }
   return std::nullopt;
 }
 
 /// Pushes, effect results and incidents are messages between hosts.
-failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
-                               const std::vector<detail::http_offer>& offers, bool is_bundled = false) {
+failure_or<bytes> confine_task(const caller& sender, const bytes& payload, const offer_list& offers,
+                               bool is_bundled = false) {
   auto task = decode<host_task>(payload);
   if (auto* batch = task ? std::get_if<request_batch>(&*task) : nullptr) {
     if (auto denied = check_batch(sender, *batch, offers))
@@ -101,8 +123,15 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
   return raw_access_error(sender);
 }
 
+std::optional<failure> check_states_access(const caller& sender, const states_query& request) {
+  for (const auto& name : request.names)
+    if (auto denied = check_inspection_access(sender, {request.type, name}))
+      return denied;
+  return std::nullopt;
+}
+
 /// Receipt checks are denied, because they would expose any actor's outbox.
-failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
+failure_or<bytes> confine_query(const caller& sender, const bytes& payload, const offer_list& offers) {
   auto outer = decode<store_query>(payload);
   const auto* inner = outer ? std::get_if<bytes>(&*outer) : nullptr;
   auto decoded = decode<inspection_query>(inner != nullptr ? *inner : bytes{});
@@ -115,6 +144,12 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
     denied = check_inspection_access(sender, details->actor);
   else if (auto* listing = std::get_if<list_query>(&*decoded))
     denied = narrow_listing(sender, *listing);
+  else if (auto* search = std::get_if<index_query>(&*decoded))
+    denied = narrow_query(sender, *search, offers.has_index(search->type, search->index));
+  else if (const auto* states = std::get_if<states_query>(&*decoded))
+    denied = check_states_access(sender, *states);
+  else if (std::holds_alternative<index_check_query>(*decoded))
+    denied = check_full_inspection_access(sender);
   else if (auto* counting = std::get_if<count_query>(&*decoded))
     counting->with_names &= problem_details_for(sender) == problem_details::shown;
   else if (!std::holds_alternative<types_query>(*decoded))
@@ -130,6 +165,12 @@ std::optional<failure> check_inspection_access(const caller& sender, const durab
   if (!sender.may_inspect())
     return inspection_error(sender);
   return check_actor_access(sender, actor);
+}
+
+std::optional<failure> check_full_inspection_access(const caller& sender) {
+  if (!sender.may_inspect())
+    return inspection_error(sender);
+  return sender.is_limited() ? std::optional{scope_error(sender, "all actors")} : std::nullopt;
 }
 
 std::optional<failure> check_message_access(const caller& sender, const detail::http_offer& offer,
@@ -162,13 +203,29 @@ std::optional<failure> narrow_listing(const caller& sender, list_query& listing)
   return std::nullopt;
 }
 
-key_confinement confinement(std::vector<detail::http_offer> offers) {
-  auto check = [offers = std::move(offers)](const caller& sender,
-                                            const confined_request& request) -> failure_or<bytes> {
+std::optional<failure> narrow_query(const caller& sender, index_query& request, bool is_offered) {
+  if (sender.permission < access_level::read)
+    return permission_error(sender, "a query", "read: use another credential");
+  if (auto denied = check_index_access(sender, request.type, request.index, is_offered))
+    return denied;
+  if (!sender.is_limited())
+    return std::nullopt;
+  auto has_type = [type = request.type + '\0'](const std::string& pattern) {
+    return id_prefix_of(pattern).starts_with(type);
+  };
+  if (std::ranges::none_of(sender.actors, has_type))
+    return scope_error(sender, "any actor of the type " + request.type);
+  request.actors = sender.actors;
+  return std::nullopt;
+}
+
+key_confinement confinement(std::vector<detail::http_offer> messages, std::vector<detail::index_offer> indexes) {
+  auto check = [offers = offer_list{std::move(messages), std::move(indexes)}](
+                 const caller& sender, const confined_request& request) -> failure_or<bytes> {
     if (request.kind == confined_request::use::worker && request.type == host_name)
       return confine_task(sender, request.payload, offers);
     if (request.kind == confined_request::use::query)
-      return confine_query(sender, request.payload);
+      return confine_query(sender, request.payload, offers);
     return raw_access_error(sender);
   };
   key_confinement result{std::move(check), true};

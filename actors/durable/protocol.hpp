@@ -209,8 +209,9 @@ KOMMANDER_FIELDS(shared_row_id, key_hash, name)
 struct shared_change {
   shared_row_id row;
   std::optional<bytes> value; ///< Unset: the row is removed.
+  std::uint32_t limit = 0;    ///< Of an index state: the last key hash that it covers.
 };
-KOMMANDER_FIELDS(shared_change, row, value)
+KOMMANDER_FIELDS_AND_TAIL(shared_change, (limit), row, value)
 
 /// Removes a staging row, and gives those of its rows that are still needed a row of their own.
 struct spill {

@@ -48,12 +48,20 @@ std::string describe_actor(const durable_id& actor);
 
 // -- client requests --------------------------------------------------------------------------------------------------
 
+struct index_entry_id {
+  std::string index;    ///< Name of the index.
+  std::string position; ///< See `prefix_of`.
+};
+KOMMANDER_FIELDS(index_entry_id, index, position)
+
 struct actor_request {
   packed message;
   std::optional<std::string> key = {}; ///< Idempotency key.
   trace_context trace = {};
+  /// For the read of a query, which fails with `not_found` unless the actor still has this entry.
+  std::optional<index_entry_id> found_by = {};
 };
-KOMMANDER_FIELDS_AND_TRACE(actor_request, message, key)
+KOMMANDER_FIELDS_AND_TAIL(actor_request, (trace, found_by), message, key)
 
 /// Limits for a request batch. A single request may exceed the byte limit.
 inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;

@@ -55,7 +55,11 @@ void apply_shared(shared_change change, row_storage::partition_writer& rows) {
   select_shared(change.row, rows);
   if (!change.value)
     return rows.erase(change.row.name);
-  rows.put_in_queue({.name = std::move(change.row.name), .value = *std::move(change.value), .deadline = time_span{}},
+  auto is_listed = kind_of(change.row.name) == row_kind::index_state;
+  rows.put_in_queue({.name = std::move(change.row.name),
+                     .value = *std::move(change.value),
+                     .listed = is_listed,
+                     .deadline = row_storage::shared_row_limit(change.limit)},
                     row_storage::shared_rows_queue);
 }
 
@@ -260,6 +264,9 @@ store_rules make_rules(std::shared_ptr<const application> app, std::shared_ptr<c
                     .group_of = group_of,
                     .groups_version = UINT32_MAX, // unchanged for the rows of release 0.10
                     .deadlines_are_dates = true};
+  rules.survives_erasure = [app](const row_counts& rows) {
+    return describe_stuck_payloads(rows, *app->release->indexes());
+  };
   rules.query = [app = std::move(app), counters = std::move(counters)](const machine_query& request,
                                                                        const partition_rows& rows) {
     if (request.payload.view() == time_query)
@@ -274,7 +281,6 @@ store_rules make_rules(std::shared_ptr<const application> app, std::shared_ptr<c
   };
   rules.delays_erasure = digest_of_leftover;
   rules.redact = redact_result;
-  rules.survives_erasure = describe_stuck_payloads;
   return rules;
 }
 

@@ -66,8 +66,22 @@ void host_metrics::add_host(partition_id partition, int delta) {
     live_.unknown_requests.erase(partition);
     live_.backlogs.erase(partition);
     live_.awaiting_rules.erase(partition);
+    std::erase_if(live_.blocked_indexes, [&](const auto& each) { return each.first.second == partition; });
     std::erase_if(newer_states_, [&](const auto& each) { return each.second == partition; });
   }
+}
+
+void host_metrics::set_blocked_index(partition_id partition, const std::string& index, std::optional<row_error> error) {
+  std::scoped_lock lock{mutex_};
+  if (error)
+    live_.blocked_indexes.insert_or_assign({index, partition}, *std::move(error));
+  else
+    live_.blocked_indexes.erase({index, partition});
+}
+
+void host_metrics::clear_blocked_indexes(partition_id partition) {
+  std::scoped_lock lock{mutex_};
+  std::erase_if(live_.blocked_indexes, [&](const auto& each) { return each.first.second == partition; });
 }
 
 void host_metrics::set_handler_pool(std::weak_ptr<const blocking_pool> pool) {

@@ -37,6 +37,7 @@ struct application {
   std::shared_ptr<tracer> tracing = {}; ///< Null without a span sink.
   std::size_t cache_bytes = 0;          ///< For the activation caches of all hosts on the node.
   std::shared_ptr<effect_gate> effect_dispatch = std::make_shared<effect_gate>();
+  std::vector<index_definition> indexes = {}; ///< Those that this release declares.
 
   /// These return null if this release does not know the type or the message.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
@@ -107,6 +108,7 @@ public:
     last_error_map last_errors = {};
     std::map<std::string, saturated_share> saturated_types = {}; ///< Their jobs are waiting for handler threads.
     std::set<partition_id> awaiting_rules = {};                  ///< Their hosts wait for `rules_version`.
+    std::map<std::pair<std::string, partition_id>, row_error> blocked_indexes = {}; ///< By `full_name`.
   };
 
   explicit host_metrics(const application& app);
@@ -129,6 +131,9 @@ public:
   /// Returns null before the first audit of the partition's host.
   [[nodiscard]] std::shared_ptr<const backlog> backlog_of(partition_id partition) const;
   void set_awaiting_rules(partition_id partition, bool is_waiting);
+  /// Without an error, the backfill has advanced again.
+  void set_blocked_index(partition_id partition, const std::string& index, std::optional<row_error> error);
+  void clear_blocked_indexes(partition_id partition);
   void set_hung_calls(const std::string& effect, hung_calls latest);
   void record_unknown_request(partition_id partition, std::string reason);
 

@@ -9,6 +9,7 @@
 #include "actors/durable/admin/http_routes.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/client/batcher_actor.hpp"
+#include "actors/durable/client/finder.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/handler/handler_invoker.hpp"
 #include "actors/durable/permissions.hpp"
@@ -190,7 +191,7 @@ public:
     parts.listeners.insert(parts.listeners.end(), options_.listeners.begin(), options_.listeners.end());
     parts.component_reports.push_back(make_report(app_, counters_, store_, options_.release));
     parts.component_reports.push_back(options_.report);
-    parts.confine = confinement(options_.offers);
+    parts.confine = confinement(options_.offers, options_.index_offers);
     parts.drain_timeout = drain_timeout_of(options_);
     parts.drain = [gate = app_->effect_dispatch, grace_period = options_.stop_grace_period](millis elapsed) {
       if (elapsed >= grace_period)
@@ -247,6 +248,17 @@ durable_client durable_client::with_trace(std::string_view traceparent) const {
   return copy;
 }
 
+detail::query_plan durable_client::plan_of(const detail::index_range& range, page_options page) {
+  return {range.index->type, range, page.limit, page.reverse, std::move(page.after)};
+}
+
+detail::query_starter durable_client::prepare(detail::query_plan plan) const {
+  durable::query_route through{std::bind_front(durable::query_index, source_, timeout_), batcher_};
+  return [through = std::move(through), plan = std::move(plan)](detail::query_callback on_done) {
+    durable::run_query(through, plan, std::move(on_done));
+  };
+}
+
 durable_inspector durable_client::inspector() const {
   return durable::spawn_inspector(source_, timeout_);
 }
@@ -272,12 +284,13 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
                            durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
   app->cache_bytes = options.memory_bytes / durable::cache_divisor;
   app->history_sizes = options.history_sizes;
+  app->indexes = durable::define_indexes(app->types);
   if (options.on_spans)
     app->tracing = std::make_shared<durable::tracer>(std::exchange(options.on_spans, {}), setup.node_name);
   app->release->close({status::no_worker, "partition 0 has not confirmed the release's schema yet"}, "");
   auto schema = std::make_shared<client_schema>(client_schema{encode(release->own)});
   auto target = std::make_shared<durable::route_target>();
-  auto routes = durable::http_routes(app, options.offers, [target, schema] {
+  auto routes = durable::http_routes(app, options.offers, options.index_offers, [target, schema] {
     auto served = target->load();
     auto node = served ? caf::actor_cast<raft_actor>(served->node) : raft_actor{};
     // Without the schema, other leaders would misread what a conflicting release encodes.

@@ -76,6 +76,7 @@ nav:
       - Durable actors:
           - include/reference/durable-actors.md
           - include/reference/durable-messages.md
+          - include/reference/durable-indexes.md
           - include/reference/durable-effects.md
           - include/reference/durable-workflows.md
           - include/reference/durable-http.md
@@ -165,6 +166,7 @@ nav:
           - actors/durable/waits.md
           - actors/durable/processor.md
           - actors/durable/staging.md
+          - actors/durable/index/README.md
           - actors/durable/client/README.md
       - Write-ahead log:
           - wal/README.md

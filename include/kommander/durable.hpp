@@ -32,6 +32,7 @@
 #include "kommander/call.hpp"
 #include "kommander/client.hpp"
 #include "kommander/detail/durable_handle.hpp"
+#include "kommander/detail/durable_index.hpp"
 #include "kommander/detail/durable_type.hpp"
 #include "kommander/detail/effect_handler.hpp"
 #include "kommander/detail/needs_rocksdb.hpp"
@@ -54,6 +55,18 @@
     ::kommander::detail::report_definition<type __VA_OPT__(, ) __VA_ARGS__>();                                         \
     return {};                                                                                                         \
   }
+
+/// Declares a secondary index over fields of a durable actor, as an `actor_index` with this name
+/// (include/reference/durable-indexes.md). Place it after `KOMMANDER_DURABLE`:
+///
+///   KOMMANDER_INDEX(article, by_tag, tags, created)
+///
+/// A field is an integer, `bool`, enum, duration, time point, `std::string` or `ref`, and may be nested, as in
+/// `address.city`. A vector, array, set or optional of these gives one entry for each element.
+#define KOMMANDER_INDEX(type, name, ...)                                                                               \
+  [[maybe_unused]] inline const auto name = ::kommander::detail::declare_index<type>(                                  \
+    #name, #__VA_ARGS__,                                                                                               \
+    +[](const type& kommander_self) { return std::tie(KOMMANDER_EACH(KOMMANDER_INDEXED_FIELD, __VA_ARGS__)); });
 
 namespace kommander {
 
@@ -81,6 +94,14 @@ inline constexpr std::size_t outbox_bytes_max = std::size_t{64} << 20;
 /// Limit on an actor's pending promises. A request that would exceed it fails with `proposal_queue_full`, and a message
 /// or timer waits.
 inline constexpr std::size_t pending_promises_max = 4096;
+/// Maximum number of indexes of an actor type.
+inline constexpr std::size_t indexes_max = 16;
+/// Maximum size of the values in one index entry. A number takes 8 bytes, and a string 2 more than its length.
+inline constexpr std::size_t index_value_bytes_max = 1024;
+/// Maximum number of entries that one actor has in one index.
+inline constexpr std::size_t index_entries_max = 256;
+/// Maximum total size of those entries. Each also holds the actor's type and name, and takes 44 further bytes.
+inline constexpr std::size_t index_entries_bytes_max = std::size_t{32} << 10;
 
 // -- within a handler -------------------------------------------------------------------------------------------------
 
@@ -447,17 +468,173 @@ public:
     return found.empty() ? std::nullopt : std::optional<element>{std::move(found.front())};
   }
 
-  /// Returns up to `limit` elements in key order, starting at `from` if it is set.
-  [[nodiscard]] const std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
+  /// The argument of `list`.
+  struct range {
+    std::optional<Key> from = {};  ///< The lowest key, inclusive. Unset for no bound.
+    std::optional<Key> until = {}; ///< The end of the keys, exclusive. Unset for no bound.
+    std::size_t limit = SIZE_MAX;  ///< Maximum number of elements. By default, all in the range.
+    bool reverse = false;          ///< Whether to begin at the highest key of the range.
+  };
+
+  /// Returns the elements in a range of keys: `list({.until = now, .limit = 20, .reverse = true})`.
+  [[nodiscard]] const std::vector<element> list(const range& keys) const {
+    detail::table_scan scan{.limit = keys.limit, .reverse = keys.reverse};
+    if (keys.from)
+      scan.first = detail::ordered(*keys.from);
+    if (keys.until)
+      scan.end = detail::ordered(*keys.until);
     std::vector<element> found;
-    for (const auto& [key, value] : list_rows(from ? detail::ordered(*from) : std::string{}, limit))
+    for (const auto& [key, value] : list_rows(std::move(scan)))
       found.emplace_back(detail::from_ordered<Key>(key, in()), detail::unpack<Value>(value, in()));
     return found;
+  }
+
+  /// Returns up to `limit` elements in key order, starting at `from` if it is set.
+  [[nodiscard]] const std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
+    return list(range{.from = from, .limit = limit});
   }
 
   using table_base::clear;
   using table_base::empty;
   using table_base::size;
+};
+
+// -- JSON -------------------------------------------------------------------------------------------------------------
+
+/// Converts any encodable value to JSON, as the HTTP port does (include/reference/encoding.md). Throws like `encode`.
+template <class T>
+[[nodiscard]] KOMMANDER_NEEDS_ROCKSDB std::string encode_json(const T& value) {
+  return detail::value_or_throw(detail::encode_json(detail::shape_of<T>, encode(value)));
+}
+
+/// Parses a JSON document. Omitted fields get their defaults. Safe on untrusted input. Fails with `invalid_argument`,
+/// which names the field, or with `payload_too_large` if the value would take more than 64 MiB.
+template <class T>
+[[nodiscard]] KOMMANDER_NEEDS_ROCKSDB failure_or<T> decode_json(std::string_view text) {
+  return detail::decode_query_result<T>(detail::decode_json(detail::shape_of<T>, text));
+}
+
+// -- queries ----------------------------------------------------------------------------------------------------------
+
+/// A condition on an index of the actor type `T`, for `durable_client::find`. `Key` is the type of the first field that
+/// has no value yet, or `void` if all have one.
+template <class T, class Key>
+class index_condition {
+public:
+  /// For library use only; call an `actor_index`.
+  explicit index_condition(detail::index_range range) : range_{std::move(range)} {}
+
+  /// Returns a copy in which the next field must be at least `value`.
+  template <class Value>
+  [[nodiscard]] index_condition from(const Value& value) const {
+    return with_bound(&detail::index_range::from, value);
+  }
+
+  /// Returns a copy in which the next field must be less than `value`.
+  template <class Value>
+  [[nodiscard]] index_condition until(const Value& value) const {
+    return with_bound(&detail::index_range::until, value);
+  }
+
+private:
+  friend class durable_client;
+
+  template <class Value>
+  index_condition with_bound(std::optional<std::string> detail::index_range::*bound, const Value& value) const {
+    static_assert(!std::is_void_v<Key>, "each field of the index already has a value: leave out the last one");
+    auto copy = *this;
+    if constexpr (!std::is_void_v<Key>)
+      copy.range_.*bound = detail::encode_index_value<Key>(value, copy.range_.error);
+    return copy;
+  }
+
+  detail::index_range range_;
+};
+
+/// An index of the actor type `T`, as `KOMMANDER_INDEX` declares it. `Keys` are the types of its fields or their elements.
+template <class T, class... Keys>
+class actor_index {
+public:
+  /// For library use only; write `KOMMANDER_INDEX`.
+  explicit actor_index(const detail::index_declaration& declared) noexcept : declared_{&declared} {}
+
+  /// Returns the condition that the leading fields have these values. Without values, every entry matches.
+  template <class... Values>
+  [[nodiscard]] auto operator()(const Values&... values) const {
+    static_assert(sizeof...(Values) <= sizeof...(Keys), "there are more values than the index has fields");
+    return match(std::index_sequence_for<Values...>{}, values...);
+  }
+
+private:
+  friend struct durable_options;
+
+  template <std::size_t Position>
+  using key_at = std::tuple_element_t<std::min(Position, sizeof...(Keys)), std::tuple<Keys..., void>>;
+
+  template <std::size_t... Positions, class... Values>
+  auto match(std::index_sequence<Positions...>, const Values&... values) const {
+    detail::index_range range{declared_};
+    if constexpr (sizeof...(Values) <= sizeof...(Keys))
+      ((range.equal += detail::encode_index_value<key_at<Positions>>(values, range.error)), ...);
+    return index_condition<T, key_at<sizeof...(Values)>>{std::move(range)};
+  }
+
+  const detail::index_declaration* declared_;
+};
+
+/// Selects one page of the entries that match a condition. They are sorted by their values, and then by actor name.
+struct page_options {
+  std::size_t limit = 100; ///< Page size, 1 to `inspection_page_max`.
+  bool reverse = false;    ///< Whether to begin with the highest values.
+  std::string after = {};  ///< The `next` of the previous page of this query. Empty for the first page.
+};
+
+/// The result of a read at one of several actors.
+template <class Value>
+struct actor_result {
+  std::string name;         ///< Name of the actor.
+  failure_or<Value> result; ///< What its handler has returned, or why it has not, such as a suspension.
+};
+
+/// One page of the actors that match a condition, each with the result of a read.
+template <class Value>
+struct result_page {
+  /// In the order of the index. It omits the actors that no longer matched at their read, so it can be short or empty.
+  std::vector<actor_result<Value>> actors;
+  std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
+};
+
+/// A query that has not started yet. Each call of `get` or `then` runs it. It keeps its `durable_client` alive.
+template <class Value>
+class [[nodiscard]] durable_query {
+public:
+  /// Runs the query, and blocks until it has ended. The thread rules of `call` apply.
+  call_result<Value> get() const {
+    return convert(convert_, detail::await_query(start_));
+  }
+
+  /// Starts the query, and returns at once. `on_done` is called once, usually on a shared actor thread, and must not block.
+  void then(std::function<void(failure_or<Value>)> on_done) const {
+    start_([converter = convert_, on_done = std::move(on_done)](failure_or<detail::query_rows> found) {
+      on_done(convert(converter, std::move(found)));
+    });
+  }
+
+private:
+  friend class durable_client;
+
+  using converter_type = Value (*)(detail::query_rows&);
+
+  durable_query(detail::query_starter start, converter_type converter)
+    : start_{std::move(start)},
+      convert_{converter} {}
+
+  static failure_or<Value> convert(converter_type converter, failure_or<detail::query_rows> found) {
+    return found ? failure_or<Value>{converter(*found)} : failure_or<Value>{found.error()};
+  }
+
+  detail::query_starter start_;
+  converter_type convert_;
 };
 
 // -- inspection -------------------------------------------------------------------------------------------------------
@@ -473,9 +650,9 @@ struct list_actors {
   std::size_t limit = 100; ///< Page size, 1 to `inspection_page_max`.
 };
 
-/// Response to `list_actors`.
+/// Response to `list_actors`, and result of `durable_client::find`.
 struct actor_page {
-  std::vector<std::string> names;       ///< Actor names, sorted bytewise.
+  std::vector<std::string> names;       ///< Actor names, sorted bytewise or in the order of the index.
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
@@ -537,6 +714,47 @@ struct actor_details {
   std::string state_error = {};               ///< Why the state is unreadable, as when a newer release wrote it.
   std::uint64_t history_max = 0;              ///< The size given to `keep_history`; 0 if the type keeps no history.
   std::vector<actor_section> sections = {};   ///< The requested sections, including empty ones.
+  std::chrono::milliseconds changed_at{0};    ///< See `actor_summary::changed_at`.
+};
+
+/// Returns the states of several actors without running a handler, with one request for each partition.
+struct show_states {
+  std::string type;               ///< The actor type's name in `KOMMANDER_FIELDS`.
+  std::vector<std::string> names; ///< Up to `inspection_page_max`.
+};
+
+/// One actor in an `actor_summaries`.
+struct actor_summary {
+  std::string name;             ///< Name of the actor.
+  std::string state = {};       ///< As JSON, without table rows. Empty if it is unreadable, or larger than 2 KiB.
+  std::string state_error = {}; ///< Why `state` is empty.
+  /// When a handler or an operator last saved the state, as log time since 1970. 0 if that was with Kommander 0.10.
+  std::chrono::milliseconds changed_at{0};
+};
+
+/// Response to `show_states`.
+struct actor_summaries {
+  std::vector<actor_summary> actors; ///< In the order of the names. Those without a state are omitted.
+};
+
+/// Compares a part of all indexes with the states of their actors, on the leaders. Repeat it until `next` is unset.
+struct check_indexes {
+  std::string after = {}; ///< The previous response's `next`. Empty starts a new check.
+};
+
+/// A difference between an index and a state.
+struct index_mismatch {
+  durable_id actor;   ///< The actor that the entry or the state belongs to.
+  std::string index;  ///< Name of the index.
+  std::string reason; ///< Whether an entry is missing or stale, or why the state cannot be compared.
+};
+
+/// Response to `check_indexes`.
+struct index_check {
+  std::uint64_t actors = 0;  ///< States that were compared with their entries. Unfinished backfills are left out.
+  std::uint64_t entries = 0; ///< Entries that were compared with their states.
+  std::vector<index_mismatch> mismatches = {}; ///< What this part has found.
+  std::optional<std::string> next = {};        ///< Pass as `after` to continue. Unset at the end.
 };
 
 /// Kind of an `actor_problem`.
@@ -665,6 +883,15 @@ struct open_wait {
   std::chrono::milliseconds time{0};   ///< When it began, as log time since 1970.
 };
 
+/// Cluster-wide state of one index.
+struct index_status {
+  std::string name;                     ///< The name in `KOMMANDER_INDEX`.
+  std::uint64_t entries = 0;            ///< Its entries, whose number shows the progress of a backfill.
+  std::uint64_t partitions = 0;         ///< All partitions with actors.
+  std::uint64_t ready_partitions = 0;   ///< Those whose backfill is complete. Queries fail until all are.
+  std::vector<std::string> fields = {}; ///< As declared. Empty if no leader's release declares the index.
+};
+
 /// Cluster-wide statistics for one actor type.
 struct type_counts {
   std::string type;                   ///< The type's name in `KOMMANDER_FIELDS`.
@@ -686,6 +913,7 @@ struct type_counts {
   std::optional<open_wait> oldest_promise = {}; ///< Likewise, the oldest of those promises.
   /// Timers that were due a few seconds ago, and had not fired. Counting stops at about 100,000 per partition.
   std::uint64_t due_timers = 0;
+  std::vector<index_status> indexes = {}; ///< The indexes that the cluster maintains, sorted by name.
 };
 
 /// Response to `count_actors`.
@@ -704,14 +932,17 @@ operation_result response_to(const retry_problem&);
 operation_result response_to(const delete_problem&);
 actor_counts response_to(const count_actors&);
 repair_result response_to(const repair_actor&);
+actor_summaries response_to(const show_states&);
+index_check response_to(const check_indexes&);
 
 /// A local actor that queries all partition leaders (include/reference/durable-operations.md). It reports failures as
 /// CAF errors, and terminates when its last handle is dropped.
 ///
 ///   auto accounts = kommander::call(bank->inspector(), kommander::list_actors{"account"});
-using durable_inspector = cafx::typed<actor_page(list_actors), actor_details(show_actor), problem_page(list_problems),
-                                      operation_result(retry_problem), operation_result(delete_problem),
-                                      actor_counts(count_actors), repair_result(repair_actor)>;
+using durable_inspector =
+  cafx::typed<actor_page(list_actors), actor_details(show_actor), problem_page(list_problems),
+              operation_result(retry_problem), operation_result(delete_problem), actor_counts(count_actors),
+              repair_result(repair_actor), actor_summaries(show_states), index_check(check_indexes)>;
 
 // -- tracing ----------------------------------------------------------------------------------------------------------
 
@@ -773,7 +1004,8 @@ struct durable_options {
   std::string release = {};
   /// If the cluster's schema has this version, replaces it unchecked (include/reference/durable-releases.md).
   std::uint64_t replace_schema = 0;
-  /// Actor types ("coupon"), messages ("account.close") and effects ("mail") that this release drops on purpose.
+  /// Actor types ("coupon"), messages ("account.close"), indexes ("account.by_owner") and effects ("mail") that this
+  /// release drops on purpose.
   std::set<std::string> retired = {};
   /// History entries per actor, by type name. Set through `keep_history`.
   std::map<std::string, std::size_t, std::less<>> history_sizes = {};
@@ -782,6 +1014,7 @@ struct durable_options {
   /// How long a stopping node waits for its running effects, 0 to 1 h. It then signals their `effect_info::stop_token`, and
   /// waits 2 s more. A service manager must allow this time plus 12 s before it kills the process.
   std::chrono::milliseconds stop_grace_period{15'000};
+  std::vector<detail::index_offer> index_offers = {}; ///< Indexes open to clients. Set through `offer` or `offer_http`.
 
   /// Records the last `entries` inputs of each actor of `T` with their time, sender, content and outcome
   /// (include/reference/durable-operations.md). 0 to 1,000, or `spawn_durable` fails. By default, a type keeps no history.
@@ -822,6 +1055,21 @@ struct durable_options {
       (offers.push_back({detail::name_of<T>(), detail::name_of<Messages>(), detail::reads<T, Messages>,
                          detail::shape_of<Messages>, detail::response_shape_of<detail::handler_result<T, Messages>>}),
        ...);
+    return *this;
+  }
+
+  /// Lets client processes with the `read` permission query an index. They find only the actors that they may use. A
+  /// query that also reads these actors needs an offer of that message too.
+  template <class T, class... Keys>
+  durable_options& offer(const actor_index<T, Keys...>& index) {
+    index_offers.push_back({index.declared_, false});
+    return *this;
+  }
+
+  /// Like `offer`, but also accepts queries as JSON over HTTP: `POST /v1/actor-queries/<type>/<index>`.
+  template <class T, class... Keys>
+  durable_options& offer_http(const actor_index<T, Keys...>& index) {
+    index_offers.push_back({index.declared_, true});
     return *this;
   }
 };
@@ -884,6 +1132,41 @@ public:
     return {};
   }
 
+  /// Returns the query for one page of the names that match a condition (include/reference/durable-indexes.md):
+  /// `blog.find(by_tag("dragons"), {.limit = 20}).get()`. It sees all writes that were acknowledged before it began, and
+  /// fails rather than leave out a partition. While the index is being built, it fails with `no_worker`.
+  template <class T, class Key>
+  durable_query<actor_page> find(const index_condition<T, Key>& condition, page_options page = {}) const {
+    auto convert = [](detail::query_rows& found) { return actor_page{std::move(found.names), std::move(found.next)}; };
+    return {prepare(plan_of(condition.range_, std::move(page))), convert};
+  }
+
+  /// Like the above, but also sends `read` to each actor on the page, and omits those that no longer match then.
+  template <class T, class Key, detail::has_fields Read, class Value = detail::query_value<T, Read>>
+  durable_query<result_page<Value>> find(const index_condition<T, Key>& condition, const Read& read,
+                                         page_options page = {}) const {
+    auto convert = [](detail::query_rows& found) {
+      return result_page<Value>{results_of<Value>(found), std::move(found.next)};
+    };
+    return {prepare(with_read<T>(plan_of(condition.range_, std::move(page)), read)), convert};
+  }
+
+  /// Returns the query for the number of entries that match a condition. Its cost grows with that number.
+  template <class T, class Key>
+  durable_query<std::uint64_t> count(const index_condition<T, Key>& condition) const {
+    auto plan = plan_of(condition.range_, {});
+    plan.only_counts = true;
+    return {prepare(std::move(plan)), [](detail::query_rows& found) { return found.count; }};
+  }
+
+  /// Returns the query that sends `read` to up to `inspection_page_max` actors, with one request for each partition. Its
+  /// results are in the order of `names`. Each read is linearizable, but together they are not a snapshot.
+  template <class T, class Read, class Value = detail::query_value<T, Read>>
+  durable_query<std::vector<actor_result<Value>>> read_all(std::vector<std::string> names, const Read& read) const {
+    detail::query_plan plan{.type = detail::name_of<T>(), .names = std::move(names)};
+    return {prepare(with_read<T>(std::move(plan), read)), results_of<Value>};
+  }
+
   /// Returns the actor that serves `list_actors`, `list_problems` and other admin requests, each within the timeout.
   [[nodiscard]] durable_inspector inspector() const;
 
@@ -891,6 +1174,27 @@ protected:
   detail::batcher_ptr batcher_; ///< Sends the requests of all handles.
 
 private:
+  static detail::query_plan plan_of(const detail::index_range& range, page_options page);
+
+  template <class T, class Read>
+  static detail::query_plan with_read(detail::query_plan plan, const Read& read) {
+    if constexpr (detail::check_query_read<T, Read>()) {
+      plan.read = detail::pack(read);
+      plan.schema = detail::handle_of<T>::schema();
+    }
+    return plan;
+  }
+
+  template <class Value>
+  static std::vector<actor_result<Value>> results_of(detail::query_rows& found) {
+    std::vector<actor_result<Value>> all;
+    for (std::size_t i = 0; i < found.names.size(); ++i)
+      all.push_back({std::move(found.names[i]), detail::decode_query_result<Value>(found.results[i])});
+    return all;
+  }
+
+  [[nodiscard]] detail::query_starter prepare(detail::query_plan plan) const;
+
   feed_source source_;
   std::chrono::milliseconds timeout_;
 };
@@ -1039,3 +1343,7 @@ KOMMANDER_LOCAL_MESSAGE(20'868, kommander::count_actors)
 KOMMANDER_LOCAL_MESSAGE(20'869, kommander::actor_counts)
 KOMMANDER_LOCAL_MESSAGE(20'870, kommander::repair_actor)
 KOMMANDER_LOCAL_MESSAGE(20'871, kommander::repair_result)
+KOMMANDER_LOCAL_MESSAGE(20'872, kommander::show_states)
+KOMMANDER_LOCAL_MESSAGE(20'873, kommander::actor_summaries)
+KOMMANDER_LOCAL_MESSAGE(20'874, kommander::check_indexes)
+KOMMANDER_LOCAL_MESSAGE(20'875, kommander::index_check)

@@ -305,6 +305,7 @@ failure_or<std::vector<stored_table>> read_state(const detail::durable_type& typ
     return tables_of(type, bytes{std::string(1, '\0')});
   to.state_bytes = record.state->size();
   to.version = record.state_version;
+  to.changed_at = millis{record.changed_at_ms};
   auto text = json_of_shape(type.state_shape, *record.state);
   if (!text)
     return text.error();
@@ -323,6 +324,27 @@ actor_item describe_problem(const application& app, const key_rows& rows, const 
   auto item = item_builder{app, oldest, content_bytes_max}.build();
   add_channel(item, stored, oldest);
   return item;
+}
+
+std::optional<actor_summary> read_summary(const detail::durable_type& type, const key_rows& rows,
+                                          const std::string& name) {
+  constexpr std::size_t summary_bytes_max = 2048;
+  auto stored = rows.get(name_of(row_kind::record, {type.name, name}));
+  if (!stored)
+    return std::nullopt;
+  auto record = decode<actor_record>(stored->value);
+  if (!record)
+    return actor_summary{.name = name, .state_error = record.error().message};
+  if (!record->state)
+    return std::nullopt;
+  actor_summary found{.name = name, .changed_at = millis{record->changed_at_ms}};
+  const failure too_large{status::payload_too_large, "the state is too large for a list: show the actor"};
+  auto text = record->state->size() <= summary_bytes_max ? json_of_shape(type.state_shape, *record->state) : too_large;
+  if (text && text->size() <= summary_bytes_max)
+    found.state = *std::move(text);
+  else
+    found.state_error = text ? too_large.message : text.error().message;
+  return found;
 }
 
 failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request) {

@@ -11,7 +11,8 @@
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"
-#include "actors/durable/client/batcher_actor.hpp"
+#include "actors/durable/admin/query_json.hpp"
+#include "actors/durable/client/finder.hpp"
 #include "actors/durable/permissions.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -186,6 +187,14 @@ typed_json json_of_wait(const open_wait& x) {
                       {"time_ms", json_number(x.time.count())}});
 }
 
+typed_json json_of_index(const index_status& x) {
+  return json_object({{"name", json_text(x.name)},
+                      {"fields", json_array(x.fields, json_text)},
+                      {"entries", json_number(x.entries)},
+                      {"partitions", json_number(x.partitions)},
+                      {"ready_partitions", json_number(x.ready_partitions)}});
+}
+
 typed_json json_of_counts(const type_counts& x) {
   std::vector<std::pair<std::string, std::string>> handlers{x.suspended_handlers.begin(), x.suspended_handlers.end()};
   return json_object({{"type", json_text(x.type)},
@@ -203,7 +212,8 @@ typed_json json_of_counts(const type_counts& x) {
                       {"asks", json_number(x.asks)},
                       {"promises", json_number(x.promises)},
                       {"oldest_ask", json_or_null(x.oldest_ask, json_of_wait)},
-                      {"oldest_promise", json_or_null(x.oldest_promise, json_of_wait)}});
+                      {"oldest_promise", json_or_null(x.oldest_promise, json_of_wait)},
+                      {"indexes", json_array(x.indexes, json_of_index)}});
 }
 
 typed_json json_of_output(const actor_output& x) {
@@ -274,7 +284,29 @@ typed_json response_body(const http_request& request, const actor_details& found
                                               R"({"type":"string","nullable":true})")},
                       {"state_error", json_bytes(found.state_error)},
                       {"history_max", json_number(found.history_max)},
+                      {"changed_at_ms", json_number(found.changed_at.count())},
                       {"sections", json_array(found.sections, section)}});
+}
+
+typed_json response_body(const http_request&, const actor_summaries& found) {
+  auto summary = [](const actor_summary& x) {
+    return json_object({{"name", json_bytes(x.name)},
+                        {"state", json_content(x.state)},
+                        {"state_error", json_bytes(x.state_error)},
+                        {"changed_at_ms", json_number(x.changed_at.count())}});
+  };
+  return json_object({{"actors", json_array(found.actors, summary)}});
+}
+
+typed_json response_body(const http_request& request, const index_check& found) {
+  auto mismatch = [](const index_mismatch& x) {
+    return json_object(
+      {{"actor", json_of_id(x.actor)}, {"index", json_text(x.index)}, {"reason", json_bytes(x.reason)}});
+  };
+  return json_object({{"actors", json_number(found.actors)},
+                      {"entries", json_number(found.entries)},
+                      {"mismatches", json_array(found.mismatches, mismatch)},
+                      {"next", next_page("/v1/actor-index-check", request.query, found.next)}});
 }
 
 typed_json response_body(const http_request& request, const problem_page& found) {
@@ -357,6 +389,18 @@ list_problems problems_request(const route_call& route) {
     throw invalid_argument("the kind \"" + route.parameter("kind").substr(0, 60) + "\" is unknown: use one of "
                            + join_with(problem_kinds, ", ", [](problem_kind x) { return to_string(x); }));
   return message;
+}
+
+struct named_actors {
+  std::vector<std::string> names;
+};
+KOMMANDER_FIELDS(named_actors, names)
+
+show_states states_request(const route_call& route) {
+  auto body = decode_json<named_actors>(route.request.body);
+  if (!body)
+    throw body.error();
+  return {route.request.path[0], std::move(body->names)};
 }
 
 repair_actor repair_request(const repair_route& repair, const route_call& route) {
@@ -501,6 +545,109 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
                   + "; the application adds one with durable_options::offer_http"};
 }
 
+// -- index queries ----------------------------------------------------------------------------------------------------
+
+/// One actor on a page. With a read, either `response` or `error` is set.
+struct found_actor {
+  std::string name;
+  std::string response = {}; ///< As JSON.
+  std::optional<failure> error = {};
+};
+
+typed_json json_of_failure(const failure& x) {
+  return json_object({{"code", json_text(to_string(x.code))}, {"reason", json_bytes(x.message)}});
+}
+
+typed_json json_of_found(const found_actor& x) {
+  return json_object({{"name", json_bytes(x.name)},
+                      {"response", json_value(x.response)},
+                      {"error", json_or_null(x.error, json_of_failure)}});
+}
+
+typed_json json_of_rows(const detail::query_rows& found, detail::shape_source response_shape, bool is_count) {
+  std::vector<found_actor> actors;
+  for (const auto& name : found.names)
+    actors.push_back({name});
+  for (std::size_t i = 0; i < found.results.size(); ++i) {
+    const auto& result = found.results[i];
+    if (auto text = result ? json_of_shape(response_shape, *result) : result.error())
+      actors[i].response = *std::move(text);
+    else
+      actors[i].error = text.error();
+  }
+  return json_object(
+    {{"actors", json_array(actors, json_of_found)},
+     {"next", raw_json(found.next ? json_string(*found.next) : "null",
+                       R"({"type":"string","nullable":true,"description":"The `after` of the next page, if any."})")},
+     {"count", raw_json(is_count ? std::to_string(found.count) : "null", R"({"type":"integer","nullable":true})")}});
+}
+
+std::vector<detail::http_offer> reads_of(const std::string& type, std::vector<detail::http_offer> offers) {
+  std::erase_if(offers, [&](const auto& x) { return x.type != type || !x.is_read || x.message_shape == nullptr; });
+  return offers;
+}
+
+/// `reads` are the offered ones of the index's type.
+void serve_query(const route_call& route, const detail::index_declaration& index, bool is_offered,
+                 const std::vector<detail::http_offer>& reads) {
+  auto [plan, read, read_fields] = parse_query(index, route.request.body);
+  detail::shape_source response_shape = nullptr;
+  if (read) {
+    auto offer = std::ranges::find(reads, *read, &detail::http_offer::message);
+    if (offer == reads.end())
+      throw failure{status::not_found, "this node does not offer the read \"" + read->substr(0, 60) + "\" of the type "
+                                         + index.type + "; the application adds one with durable_options::offer_http"};
+    auto payload = encode_from_json(offer->message_shape, read_fields, durable_message_bytes_max);
+    if (!payload)
+      throw payload.error();
+    plan.read = detail::packed{offer->message, *std::move(payload)};
+    plan.schema = route.target.schema;
+    response_shape = offer->response_shape;
+  }
+  auto search = [node = route.target.node, sender = route.request.sender, is_offered](index_query request,
+                                                                                      auto on_done) {
+    if (auto denied = narrow_query(sender, request, is_offered))
+      return on_done(*denied);
+    query_index(node, inspection_timeout, std::move(request), std::move(on_done));
+  };
+  auto respond = [to = route.reply, weak = route.renderers, response_shape, is_count = plan.only_counts,
+                  client =
+                    consumer_of(route.request.sender, access_level::read)](failure_or<detail::query_rows> found) {
+    auto render = [=] {
+      to->send(found ? http_response{200, json_of_rows(*found, response_shape, is_count).text + "\n"}
+                     : http_error(found.error()));
+    };
+    // A page of results would stall the node's only batcher.
+    if (auto pool = weak.lock(); !pool || !pool->submit({client.name, render, [weak] { return !weak.expired(); }}))
+      render();
+  };
+  run_query({search, route.target.batcher}, std::move(plan), respond);
+}
+
+/// Serves operators, mistakes, and offers whose names need percent-encoding.
+void serve_any_query(const route_call& route, const std::vector<detail::durable_type>& types,
+                     const std::vector<detail::http_offer>& offers, const std::vector<detail::index_offer>& offered) {
+  const auto& path = route.request.path;
+  std::vector<std::string> others;
+  for (const auto& type : types) {
+    for (const auto* declared : type.indexes) {
+      const auto& index = *declared;
+      auto is_offered = std::ranges::any_of(offered, [&](const detail::index_offer& x) {
+        return x.is_http && x.index->type == index.type && x.index->name == index.name;
+      });
+      if (!is_offered && !route.request.sender.may_inspect())
+        continue;
+      if (index.type == path[0] && index.name == path[1])
+        return serve_query(route, index, is_offered, reads_of(index.type, offers));
+      others.push_back(index.type + "/" + index.name);
+    }
+  }
+  throw failure{status::not_found, "this node does not offer the index \"" + path[1].substr(0, 60) + "\" of the type \""
+                                     + path[0].substr(0, 60) + "\". It offers "
+                                     + (others.empty() ? "none" : join_with(others, ", "))
+                                     + "; the application adds one with durable_options::offer_http"};
+}
+
 // -- OpenAPI ----------------------------------------------------------------------------------------------------------
 
 openapi openapi_parameter(const char* location, const char* name, const char* description,
@@ -542,6 +689,12 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
   return operation;
 }
 
+openapi query_operation(const std::string& id, const std::string& summary, const std::string& body_schema) {
+  auto operation = openapi_operation(id, summary, json_of_rows({}, nullptr, false), openapi::array());
+  operation["requestBody"]["content"]["application/json"]["schema"] = openapi::parse(body_schema);
+  return operation;
+}
+
 openapi watch_operation() {
   auto fields = openapi_parameter("query", "fields", "The read as JSON. Default: {}.");
   auto operation = openapi_operation("watchActor", "Watches a read that the application offers", json_object({}),
@@ -553,6 +706,11 @@ openapi watch_operation() {
 }
 
 // -- routes -----------------------------------------------------------------------------------------------------------
+
+/// False if a name needs percent-encoding.
+bool fits_path(const std::string& names) {
+  return std::ranges::all_of(names, [](char c) { return c > ' ' && c < '\x7f' && c != '/'; });
+}
 
 class route_list {
 public:
@@ -650,6 +808,17 @@ public:
                         [](const route_call& x) { return delete_problem{x.request.path[0]}; });
   }
 
+  void add_state_routes() {
+    add_inspector_route("showActorStates", "POST", "/v1/actor-states/{type}", access_level::read,
+                        "Shows the states of several actors, and when they last changed", states_request,
+                        openapi::array(), R"(Up to 1000 names: {"names": ["ann", "bob"]}.)");
+    add_inspector_route(
+      "checkActorIndexes", "GET", "/v1/actor-index-check", access_level::read,
+      "Compares a part of all indexes with the states of their actors",
+      [](const route_call& x) { return check_indexes{x.parameter("after")}; },
+      openapi::array({openapi_parameter("query", "after", "Where to continue; see `next`.")}));
+  }
+
   void add_repair_routes() {
     add_inspector_route(
       "resumeCluster", "POST", "/v1/actor-repairs/resume_cluster", access_level::administer,
@@ -677,11 +846,9 @@ public:
     std::set<std::string> paths;
     for (const auto& offer : offers) {
       auto path = "/v1/actors/" + offer.type + "/{name}/" + offer.message;
-      auto names = offer.type + offer.message;
-      auto is_plain = std::ranges::all_of(names, [](char c) { return c > ' ' && c < '\x7f' && c != '/'; });
       auto summary = "Sends " + offer.message + " to an actor of the type " + offer.type
                      + (offer.is_read ? ", which it only reads" : "");
-      if (is_plain && paths.insert(path).second)
+      if (fits_path(offer.type + offer.message) && paths.insert(path).second)
         add("POST", path, offer.is_read ? access_level::read : access_level::write, message_operation(summary, offer),
             [offer](const route_call& route) { serve_message(route, offer, route.request.path[0]); })
           .body_bytes_max = message_body_bytes_max;
@@ -691,6 +858,30 @@ public:
     add("POST", "/v1/actors/{type}/{name}/{message}", access_level::read,
         message_operation("Sends a message that the application offers; any other gets 404", {}), serve_any)
       .body_bytes_max = message_body_bytes_max;
+  }
+
+  /// The routes keep only the types, because the rest of the application may hold actor handles.
+  void add_query_routes(const application& app, const std::vector<detail::http_offer>& offers,
+                        const std::vector<detail::index_offer>& offered) {
+    std::set<std::string> paths;
+    for (const auto& offer : offered) {
+      const auto& index = *offer.index;
+      auto path = "/v1/actor-queries/" + index.type + "/" + index.name;
+      if (!offer.is_http || !fits_path(index.type + index.name) || !paths.insert(path).second)
+        continue;
+      auto reads = reads_of(index.type, offers);
+      auto operation = query_operation("find." + index.type + "." + index.name,
+                                       "Finds actors of the type " + index.type + " by " + index.fields,
+                                       schema_of_query(&index, reads));
+      add("POST", path, access_level::read, operation,
+          [&index, reads](const route_call& route) { serve_query(route, index, true, reads); });
+    }
+    auto operation =
+      query_operation("findActors", "Finds actors through an offered index or, with the grant inspect, through any",
+                      schema_of_query(nullptr, {}));
+    add("POST", "/v1/actor-queries/{type}/{index}", access_level::read, operation,
+        [types = std::make_shared<std::vector<detail::durable_type>>(app.types), offers,
+         offered](const route_call& route) { serve_any_query(route, *types, offers, offered); });
   }
 
   std::vector<http_route> all;
@@ -704,15 +895,22 @@ private:
 
 failure_or<std::vector<http_route>> http_routes(std::shared_ptr<const application> app,
                                                 const std::vector<detail::http_offer>& offers,
+                                                const std::vector<detail::index_offer>& indexes,
                                                 std::function<std::optional<http_target>()> target) {
+  for (const auto& offer : indexes)
+    if (app->find(offer.index->type) == nullptr)
+      return invalid_argument("the offered index " + offer.index->name + " belongs to the type " + offer.index->type
+                              + ", but this node does not host it: add it to the types of spawn_durable");
   for (const auto& offer : offers)
     if (app->find(offer.type) == nullptr)
       return invalid_argument(std::string{offer.message_shape != nullptr ? "offer_http" : "offer"} + " names the type "
                               + offer.type + ", but this node does not host it: add it to the types of spawn_durable");
   route_list routes{std::move(target)};
   routes.add_inspection_routes();
+  routes.add_state_routes();
   routes.add_repair_routes();
   routes.add_message_routes(offers);
+  routes.add_query_routes(*app, offers, indexes);
   return std::move(routes.all);
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "actors/durable/index/index_query.hpp"
 #include "actors/durable/runtime.hpp"
 #include "actors/durable/storage/rows.hpp"
 
@@ -27,6 +28,10 @@ std::string audit_message(const worker_request& request);
 /// and the inspector keeps it alive. `timeout` covers a whole request.
 durable_inspector spawn_inspector(const feed_source& to, millis timeout,
                                   caller sender = {{}, {}, access_level::administer});
+
+/// Queries all partitions through `to`, and calls `on_done` once, in an actor. The caller has checked the permissions.
+void query_index(const feed_source& to, millis timeout, index_query request,
+                 std::function<void(failure_or<index_response>)> on_done);
 
 /// Returns a node's metrics and problems. `rows` sums the row counts of the partitions in `live.hosted`.
 application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,

@@ -8,8 +8,11 @@
 #include "actors/durable/host_calls.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
+
+index_response response_to(const index_query&);
 
 namespace {
 
@@ -53,13 +56,21 @@ void redact_reasons(types_response& types) {
       reason = "the reason needs the grant inspect without limits";
 }
 
+/// For an inspector that serves only this query, and then terminates.
+struct initial_query {
+  index_query request;
+  result_callback<index_response> finish;
+};
+
 class inspector_impl final : public inspector_actor::base {
 public:
-  inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from)
+  inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from,
+                 std::optional<initial_query> first = {})
     : inspector_actor::base{config},
       query_target_{std::move(to)},
       timeout_{timeout},
-      sender_{std::move(from)} {
+      sender_{std::move(from)},
+      initial_query_{std::move(first)} {
     const auto* local = query_target_ ? dynamic_cast<const caf::local_actor*>(query_target_->get()) : nullptr;
     is_client_ = local != nullptr && std::string_view{local->name()} == "kommander.client";
   }
@@ -72,6 +83,8 @@ public:
     cafx::use_library_handlers(this);
     monitor(query_target_);
     set_down_handler([this](const caf::down_msg&) { cafx::fail_open_requests(*this); });
+    if (auto first = std::exchange(initial_query_, std::nullopt))
+      serve_when_ready(first->request, clock().now(), std::move(first->finish));
     return {
       [this](const list_actors& x) { return serve_async(x); },
       [this](const show_actor& x) { return serve_async(x); },
@@ -80,6 +93,8 @@ public:
       [this](const delete_problem& x) { return serve_async(x); },
       [this](const count_actors& x) { return serve_async(x); },
       [this](const repair_actor& x) { return serve_async(x); },
+      [this](const show_states& x) { return serve_async(x); },
+      [this](const check_indexes& x) { return serve_async(x); },
       [](const local_task& x) { x.run(); },
     };
   }
@@ -178,6 +193,13 @@ private:
     });
   }
 
+  void serve(const index_query& message, deadline end, result_callback<index_response> finish) {
+    auto on_scanned = [finish](failure_or<const index_scan*> found) {
+      finish(found ? failure_or<index_response>{(*found)->result()} : found.error());
+    };
+    scan_all<index_scan>(end, on_scanned, message);
+  }
+
   void serve(const show_actor& message, deadline end, result_callback<actor_details> finish) {
     if (auto error = check_page_request(&message.actor.type, message.limit))
       return finish(*error);
@@ -186,6 +208,35 @@ private:
     if (auto denied = check_inspection_access(sender_, message.actor))
       return finish(*denied);
     query_store<actor_details>(hash_of(message.actor), message, end, std::move(finish));
+  }
+
+  void serve(const show_states& message, deadline end, result_callback<actor_summaries> finish) {
+    if (auto error = check_name("the name of a type", message.type))
+      return finish(*error);
+    if (message.names.size() > inspection_page_max)
+      return finish(invalid_argument("there are " + std::to_string(message.names.size()) + " names, but the maximum is "
+                                     + std::to_string(inspection_page_max) + ": divide them"));
+    for (const auto& name : message.names) {
+      if (auto error = check_name("the name of an actor", name))
+        return finish(*error);
+      if (auto denied = check_inspection_access(sender_, {message.type, name}))
+        return finish(*denied);
+    }
+    auto on_scanned = [finish](failure_or<const states_scan*> found) {
+      finish(found ? failure_or<actor_summaries>{(*found)->summaries()} : found.error());
+    };
+    scan_all<states_scan>(end, on_scanned, message);
+  }
+
+  void serve(const check_indexes& message, deadline end, result_callback<index_check> finish) {
+    if (auto denied = check_full_inspection_access(sender_))
+      return finish(*denied);
+    auto position =
+      message.after.empty() ? index_check_query{} : decode<index_check_query>(from_hex(message.after).value_or(""));
+    if (!position || position->first_hash > key_hash_max)
+      return finish(invalid_argument("`after` is \"" + message.after.substr(0, 64)
+                                     + "\", but must be the `next` of the previous step of the check"));
+    query_store<index_check>(position->first_hash, *position, end, std::move(finish));
   }
 
   void serve(const retry_problem& message, deadline end, result_callback<operation_result> finish) {
@@ -437,6 +488,7 @@ private:
   caf::strong_actor_ptr query_target_;
   millis timeout_;
   caller sender_;
+  std::optional<initial_query> initial_query_;
   bool is_client_ = false;
 };
 
@@ -446,6 +498,12 @@ durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller 
   auto source = caf::actor_cast<caf::strong_actor_ptr>(to);
   return caf::actor_cast<durable_inspector>(
     source->home_system->spawn<inspector_impl>(source, timeout, std::move(sender)));
+}
+
+void query_index(const feed_source& to, millis timeout, index_query request, result_callback<index_response> on_done) {
+  auto source = caf::actor_cast<caf::strong_actor_ptr>(to);
+  source->home_system->spawn<inspector_impl>(source, timeout, caller{{}, {}, access_level::administer},
+                                             initial_query{std::move(request), std::move(on_done)});
 }
 
 } // namespace kommander::durable

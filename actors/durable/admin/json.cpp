@@ -758,4 +758,21 @@ std::string schema_of_shape(shape_source type, schema_use use) {
   return schema_builder{use}.make(type).dump();
 }
 
+failure_or<std::string> canonical_json(std::string_view text) {
+  return try_convert(status::invalid_argument, [&] { return parse_document(text).dump(); });
+}
+
 } // namespace kommander::durable
+
+namespace kommander {
+
+failure_or<std::string> detail::encode_json(shape_source type, const bytes& data) {
+  return durable::json_of_shape(type, data);
+}
+
+failure_or<bytes> detail::decode_json(shape_source type, std::string_view text) {
+  constexpr std::size_t encoded_bytes_max = std::size_t{64} << 20;
+  return durable::encode_from_json(type, text, encoded_bytes_max);
+}
+
+} // namespace kommander

@@ -39,6 +39,9 @@ enum class schema_use { request, response };
 /// Returns an OpenAPI 3.0 Schema Object as JSON. It uses no references, so a recursive struct becomes a plain object.
 std::string schema_of_shape(detail::shape_source type, schema_use use);
 
+/// Returns the document without whitespace. Fails if it is invalid, too deep, or has a name twice in one object.
+failure_or<std::string> canonical_json(std::string_view text);
+
 /// Returns a JSON string, or `{"base64": …}` if `text` is not UTF-8.
 std::string json_string(std::string_view text);
 

@@ -144,7 +144,7 @@ std::optional<redaction> redact_result(std::string_view name, const key_rows& ro
                    propose{.type = cleanup_type, .payloads = encode(cleanup_entry{{std::move(if_unchanged)}})}};
 }
 
-std::string describe_stuck_payloads(const row_counts& rows) {
+std::string describe_stuck_payloads(const row_counts& rows, const index_catalog& indexes) {
   std::vector<std::string> found;
   auto add = [&](std::uint64_t count, const char* what, const std::string& type) {
     if (count > 0)
@@ -155,6 +155,13 @@ std::string describe_stuck_payloads(const row_counts& rows) {
     add(counts.waiting_messages, "waiting message", type);
     add(counts.failing_effects, "failing effect", type);
   }
+  auto dropped = rows;
+  for (const auto& index : indexes.indexes)
+    dropped.erase(group_of_index(index.type, index.id));
+  for (const auto& [group, count] : dropped)
+    if (kind_of(group) == row_kind::index_entry && count > 0)
+      found.push_back(
+        fmt::format("a dropped index of {}, whose removal is under way", group.substr(2, group.rfind('.') - 2)));
   return join_with(found, ", ");
 }
 

@@ -333,6 +333,20 @@ void add_unfinished_upgrade(const host_metrics::snapshot& live, std::vector<repo
     "names them. Or go back to the previous release on all nodes.");
 }
 
+void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reported_problem>& to) {
+  std::set<std::string> reported;
+  for (const auto& [key, error] : live.blocked_indexes) {
+    const auto& index = key.first;
+    if (reported.insert(index).second)
+      add_problem(
+        to, finding_code::index_blocked, "The index " + index,
+        "Its backfill cannot continue, so its queries fail: " + error.text + ".",
+        "Correct the actor with a message or with kommanderctl actor set, or start a release that retires the "
+        "index. The backfill then continues by itself.",
+        error.actor);
+  }
+}
+
 row_error describe_dead_letter(const durable_id& owner, const dead_letter& dead) {
   const auto& message = dead.message.type;
   auto what =
@@ -377,7 +391,8 @@ std::optional<row_error> describe_error(const row_name& name, const bytes& value
 } // namespace
 
 void host_metrics::record_error(const row_change& change) {
-  if (!change.listed || !change.value || change.name.starts_with(static_cast<char>(row_kind::record)))
+  auto kind = kind_of(change.name);
+  if (!change.listed || !change.value || kind == row_kind::record || kind == row_kind::index_entry)
     return;
   auto name = parse_name(change.name);
   if (auto error = name ? describe_error(*name, *change.value) : std::nullopt) {
@@ -407,6 +422,7 @@ application_report build_report(const application& app, const host_metrics::snap
     report.problems.push_back(*std::move(waiting));
   add_unfinished_upgrade(live, report.problems);
   add_outdated_release(live, now, report.problems);
+  add_blocked_indexes(live, report.problems);
   for (const auto& [type, failed] : live.handler_failures) {
     if (now - failed.at >= handler_failure_window)
       continue;

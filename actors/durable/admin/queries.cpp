@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/schema/index_fields.hpp"
 #include "actors/durable/storage/staging_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
@@ -64,6 +65,12 @@ struct inspection_reader {
     count_response found{context.keys->first, context.keys->last, outbox.counts(), type_names(app)};
     found.paused_backup_time = app.supervision->paused_backup_time();
     found.is_backup_inconsistent = found.paused_backup_time == app.supervision->salvage_time();
+    auto state = read_index_state(rows, *context.keys, *context.keys);
+    for (const auto& index : state.catalog.indexes) {
+      auto entries = found.rows.find(group_of_index(index.type, index.id));
+      found.indexes.push_back({index.type, index.name, entries != found.rows.end() ? entries->second : 0,
+                               !state.backfills.contains(index.id), declared_fields(index)});
+    }
     auto audited = counters.backlog_of(context.partition);
     if (audited)
       found.due_timers = audited->due_timers;
@@ -71,6 +78,52 @@ struct inspection_reader {
       for (const auto& [group, oldest] : audited->oldest_waits)
         (group.first == row_kind::ask ? found.oldest_asks : found.oldest_promises).emplace(group.second, oldest);
     return encode(found);
+  }
+
+  failure_or<bytes> operator()(const index_query& request) const {
+    if (!context.keys || !context.keys->contains(request.first_hash) || request.last_hash < request.first_hash)
+      return wrong_partition_error();
+    if (request.actors.size() > actor_patterns_max)
+      return invalid_argument("the index query has too many actor patterns");
+    auto found = serve_index_query(request, *context.keys, rows);
+    return found ? failure_or<bytes>{encode(*found)} : found.error();
+  }
+
+  std::vector<std::string> declared_fields(const index_definition& index) const {
+    std::vector<std::string> names;
+    if (const auto* type = app.find(index.type))
+      for (const auto* declared : type->indexes)
+        if (declared->name == index.name)
+          for (auto& field : resolve_fields(*declared))
+            names.push_back(std::move(field.name));
+    return names;
+  }
+
+  failure_or<bytes> operator()(const states_query& request) const {
+    if (!context.keys || !context.keys->contains(request.first_hash))
+      return wrong_partition_error();
+    if (request.names.size() > inspection_page_max)
+      return invalid_argument("the inspection query has too many names");
+    if (auto blocker = app.release->blocker())
+      return failure{status::no_worker, "the leader shows no state, because " + blocker->message};
+    const auto* type = app.find(request.type);
+    if (type == nullptr)
+      return unknown_type_error(request.type, type_names(app));
+    states_response found{context.keys->last};
+    for (const auto& name : request.names) {
+      auto hash = hash_of({request.type, name});
+      if (hash < request.first_hash || hash > found.last_hash)
+        continue;
+      if (auto summary = read_summary(*type, rows.of(request_key::of_hash(hash)), name))
+        found.actors.push_back(*std::move(summary));
+    }
+    return encode(found);
+  }
+
+  failure_or<bytes> operator()(const index_check_query& request) const {
+    if (!context.keys || !context.keys->contains(request.first_hash) || request.last_hash < request.first_hash)
+      return wrong_partition_error();
+    return encode(serve_index_check(app, request, *context.keys, rows));
   }
 
   failure_or<bytes> operator()(const types_query&) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/durable/admin/inspection.hpp"
+#include "actors/durable/index/index_query.hpp"
 
 namespace kommander {
 
@@ -18,7 +19,10 @@ KOMMANDER_FIELDS(actor_item, name, key, peer, message, content, content_error, s
                  period, id, problem, outputs, outputs_total)
 KOMMANDER_FIELDS(actor_section, name, items, next)
 KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension, state_error, history_max,
-                 sections)
+                 sections, changed_at)
+KOMMANDER_FIELDS(actor_summary, name, state, state_error, changed_at)
+KOMMANDER_FIELDS(index_mismatch, actor, index, reason)
+KOMMANDER_FIELDS(index_check, actors, entries, mismatches, next)
 KOMMANDER_FIELDS(open_wait, actor, message, peer, time)
 KOMMANDER_OPEN_ENUM(problem_kind)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
@@ -78,6 +82,16 @@ struct count_query {
 };
 KOMMANDER_FIELDS(count_query, with_names)
 
+/// One index in one partition.
+struct index_count {
+  std::string type;
+  std::string name;
+  std::uint64_t entries = 0;
+  bool is_ready = false;
+  std::vector<std::string> fields = {}; ///< Empty unless the leader's release declares the index.
+};
+KOMMANDER_FIELDS(index_count, type, name, entries, is_ready, fields)
+
 struct count_response {
   std::uint32_t first_hash = 0; ///< The whole partition's hash range.
   std::uint32_t last_hash = 0;
@@ -88,9 +102,11 @@ struct count_response {
   std::map<std::string, std::uint64_t> due_timers = {}; ///< By type.
   std::optional<millis> paused_backup_time = {};
   bool is_backup_inconsistent = false;
+  std::vector<index_count> indexes = {};
 };
 KOMMANDER_FIELDS_AND_TAIL(count_response,
-                          (oldest_asks, oldest_promises, due_timers, paused_backup_time, is_backup_inconsistent),
+                          (oldest_asks, oldest_promises, due_timers, paused_backup_time, is_backup_inconsistent,
+                           indexes),
                           first_hash, last_hash, rows, types)
 
 /// The response is a `types_response`.
@@ -100,10 +116,42 @@ KOMMANDER_FIELDS(types_query)
 /// `type_counts::suspended_handlers` of each type that this leader knows or that has a suspension.
 using types_response = std::map<std::string, std::map<std::string, std::string>>;
 
-using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query>;
+/// Requests the states of those actors that the owner of `first_hash` has. The response is a `states_response`.
+struct states_query {
+  std::string type;
+  std::vector<std::string> names;
+  std::uint32_t first_hash = 0;
+};
+KOMMANDER_FIELDS(states_query, type, names, first_hash)
+
+struct states_response {
+  std::uint32_t last_hash = 0; ///< Covers the hashes from `states_query::first_hash` through this one.
+  std::vector<actor_summary> actors = {};
+};
+KOMMANDER_FIELDS(states_response, last_hash, actors)
+
+/// The position of an index check, which takes one range of keys after another. The response is an `index_check`, whose
+/// `next` is the next query in hexadecimal.
+struct index_check_query {
+  std::uint32_t first_hash = 0;
+  std::uint32_t last_hash = key_hash_max; ///< Keys that a merge adds later must be checked from their first row.
+  std::string first = {};                 ///< Lowest row name.
+};
+KOMMANDER_FIELDS(index_check_query, first_hash, last_hash, first)
+
+using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query, index_query,
+                                      states_query, index_check_query>;
 
 /// Serves `show_actor`.
 failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request);
+
+/// Unset if the actor has no state.
+std::optional<actor_summary> read_summary(const detail::durable_type& type, const key_rows& rows,
+                                          const std::string& name);
+
+/// `served` are the keys of the partition, which include `request.first_hash`.
+index_check serve_index_check(const application& app, const index_check_query& request, hash_range served,
+                              const partition_rows& rows);
 
 /// Describes a listed row. Adds the size of any other row that it reads to `scanned`.
 actor_item describe_problem(const application& app, const key_rows& rows, const row& stored, std::size_t& scanned);

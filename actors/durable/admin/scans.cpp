@@ -12,6 +12,48 @@ void page_scan::on_response(const scan_query& sent, list_response found) {
   merge(std::get<list_query>(sent.body), found, std::move(found.rows));
 }
 
+std::optional<scan_query> index_scan::next() {
+  auto request = next_query();
+  return request ? std::optional{scan_query{{request->first_hash, request->last_hash}, *request}} : std::nullopt;
+}
+
+void index_scan::on_response(const scan_query& sent, index_response found) {
+  merge(std::get<index_query>(sent.body), std::move(found));
+}
+
+states_scan::states_scan(show_states request, const partition_map& map)
+  : request_{std::move(request)},
+    unqueried_ranges_{detail::partition_ranges(map)} {}
+
+std::optional<scan_query> states_scan::next() {
+  while (!unqueried_ranges_.empty()) {
+    auto keys = unqueried_ranges_.front();
+    unqueried_ranges_.pop_front();
+    states_query share{request_.type, {}, keys.first};
+    for (const auto& name : request_.names)
+      if (keys.contains(hash_of({request_.type, name})))
+        share.names.push_back(name);
+    if (!share.names.empty())
+      return scan_query{keys, std::move(share)};
+  }
+  return std::nullopt;
+}
+
+void states_scan::on_response(const scan_query& sent, states_response found) {
+  if (found.last_hash < sent.keys.last)
+    unqueried_ranges_.push_back({found.last_hash + 1, sent.keys.last});
+  for (auto& each : found.actors)
+    found_.emplace(std::string{each.name}, std::move(each));
+}
+
+actor_summaries states_scan::summaries() const {
+  actor_summaries all;
+  for (const auto& name : request_.names)
+    if (auto each = found_.find(name); each != found_.end())
+      all.actors.push_back(each->second);
+  return all;
+}
+
 count_scan::count_scan(const partition_map& map) : unqueried_ranges_{detail::partition_ranges(map)} {}
 
 std::optional<scan_query> count_scan::next() {
@@ -35,11 +77,21 @@ actor_counts count_scan::counts() const {
   actor_counts all;
   row_counts sum;
   std::map<std::string, std::uint64_t> due_timers;
+  std::map<std::string, std::map<std::string, index_status>> indexes; // by type and name
+  std::uint64_t partitions = 0;
   std::optional<std::uint32_t> covered;
   for (const auto& [first, each] : responses_by_hash_) {
     if (covered && each.last_hash <= *covered) // its partition has merged into an earlier one, or has split from it
       continue;
     covered = each.last_hash;
+    ++partitions;
+    for (const auto& index : each.indexes) {
+      auto& total = indexes[index.type].try_emplace(index.name, index_status{index.name}).first->second;
+      if (total.fields.empty())
+        total.fields = index.fields;
+      total.entries += index.entries;
+      total.ready_partitions += index.is_ready ? 1 : 0;
+    }
     for (const auto& [group, number] : each.rows)
       sum[group] += number;
     for (const auto& [type, number] : each.due_timers)
@@ -55,6 +107,10 @@ actor_counts count_scan::counts() const {
       each.oldest_ask = find_oldest(type, &count_response::oldest_asks);
     if (each.promises > 0)
       each.oldest_promise = find_oldest(type, &count_response::oldest_promises);
+    for (auto& [name, index] : indexes[type]) {
+      index.partitions = partitions;
+      each.indexes.push_back(std::move(index));
+    }
     all.types.push_back(std::move(each));
   }
   return all;

@@ -37,6 +37,34 @@ private:
   std::set<std::string> types_;
 };
 
+/// Collects a page of index entries across the cluster, or counts them.
+class index_scan : public index_merger {
+public:
+  using response_type = index_response;
+
+  using index_merger::index_merger;
+
+  std::optional<scan_query> next();
+  void on_response(const scan_query& sent, index_response found);
+};
+
+/// Collects the states of named actors. It asks only the partitions that have some.
+class states_scan {
+public:
+  using response_type = states_response;
+
+  states_scan(show_states request, const partition_map& map);
+
+  std::optional<scan_query> next();
+  void on_response(const scan_query& sent, states_response found);
+  [[nodiscard]] actor_summaries summaries() const;
+
+private:
+  show_states request_;
+  std::deque<hash_range> unqueried_ranges_;
+  std::map<std::string, actor_summary> found_;
+};
+
 class count_scan {
 public:
   using response_type = count_response;

@@ -401,7 +401,9 @@ void join_burst(const request_batcher& batcher, std::list<durable::submission> r
   caf::anon_send(batcher.actor, durable::submit_request{std::move(burst)});
 }
 
-void submit(const batcher_ptr& batcher, durable::wait_request&& next, std::shared_ptr<durable::wait_link> link = {}) {
+/// Adds the request to `requests`, unless it fails at once.
+void prepare_submission(const batcher_ptr& batcher, durable::wait_request&& next,
+                        std::shared_ptr<durable::wait_link> link, std::list<durable::submission>& requests) {
   if (auto allowed = cafx::may_send("a message through a handle"); !allowed)
     return next.callback(allowed.error());
   if (next.schema && !next.schema->content)
@@ -413,10 +415,16 @@ void submit(const batcher_ptr& batcher, durable::wait_request&& next, std::share
   if (next.limit)
     next.limit = std::clamp(*next.limit, durable::millis{0}, wait_time_max);
   next.content.trace = batcher->trace;
-  std::list<durable::submission> requests(1);
-  requests.front().wait = std::move(next);
-  requests.front().link = std::move(link);
-  join_burst(*batcher, std::move(requests));
+  auto& added = requests.emplace_back();
+  added.wait = std::move(next);
+  added.link = std::move(link);
+}
+
+void submit(const batcher_ptr& batcher, durable::wait_request&& next, std::shared_ptr<durable::wait_link> link = {}) {
+  std::list<durable::submission> requests;
+  prepare_submission(batcher, std::move(next), std::move(link), requests);
+  if (!requests.empty())
+    join_burst(*batcher, std::move(requests));
 }
 
 void signal_wait(const caf::actor_addr& batcher, const std::shared_ptr<durable::wait_link>& link, bool cancels) {
@@ -623,6 +631,32 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
   auto registry = std::make_shared<handle_registry>();
   batcher_handle actor = system.spawn<batcher_impl>(caf::weak_actor_ptr{source.get()}, registry, options);
   return std::make_shared<detail::request_batcher>(system, registry, std::move(actor), timeout);
+}
+
+void send_together(const detail::batcher_ptr& batcher, std::vector<std::pair<durable_id, actor_request>> requests,
+                   const detail::client_schema_ptr& schema,
+                   std::function<void(std::vector<failure_or<bytes>>)> on_done) {
+  if (requests.empty())
+    return on_done({});
+  struct collector {
+    std::vector<failure_or<bytes>> results;
+    std::atomic<std::size_t> pending; // an invalid request fails on the caller's thread
+    std::function<void(std::vector<failure_or<bytes>>)> on_done;
+  };
+  std::shared_ptr<collector> all{new collector{{requests.size(), bytes{}}, requests.size(), std::move(on_done)}};
+  std::list<submission> submissions;
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    auto collect = [all, i](failure_or<bytes> result) {
+      all->results[i] = std::move(result);
+      if (--all->pending == 0)
+        all->on_done(std::move(all->results));
+    };
+    auto& [actor, request] = requests[i];
+    detail::prepare_submission(batcher, {std::move(actor), std::move(request), collect, schema, millis{0}}, {},
+                               submissions);
+  }
+  if (!submissions.empty())
+    detail::join_burst(*batcher, std::move(submissions));
 }
 
 static detail::batcher_ptr copy_of(const detail::batcher_ptr& batcher) {

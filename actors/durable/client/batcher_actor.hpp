@@ -14,6 +14,12 @@ inline constexpr millis request_timeout_min{10}, request_timeout_max = std::chro
 detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::uint64_t seed,
                                   std::optional<millis> log_time = {});
 
+/// Submits reads at once, so that they share one bundle for each partition. They do not wait. `on_done` gets their results
+/// in the same order, and must not block or throw.
+void send_together(const detail::batcher_ptr& batcher, std::vector<std::pair<durable_id, actor_request>> requests,
+                   const detail::client_schema_ptr& schema,
+                   std::function<void(std::vector<failure_or<bytes>>)> on_done);
+
 /// Returns the same batcher with another default for `wait_options::limit`.
 detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit);
 

@@ -7,7 +7,7 @@ namespace kommander::durable {
 namespace {
 
 /// Upper bound on the size of a record apart from its state and the actor's id, and of each pending promise in it.
-constexpr std::size_t record_overhead_bytes = 176, promise_number_bytes = 10;
+constexpr std::size_t record_overhead_bytes = 186, promise_number_bytes = 10;
 
 /// A batch starts no more handlers at this size. The last one may add its changes, the state, and its response twice.
 constexpr std::size_t run_bytes_target = std::size_t{256} << 10;
@@ -63,7 +63,7 @@ public:
   /// Yields only names and values, which is all that `actor_rows` uses.
   void scan(const name_range& names, const row_visitor& visit) const override {
     read([&](const key_rows& rows) {
-      scan_changed_rows(rows, job_.overlay, names.first, names.end, [&](const std::string& name, const bytes& value) {
+      scan_changed_rows(rows, job_.overlay, names, [&](const std::string& name, const bytes& value) {
         return visit({name, value});
       });
     });
@@ -91,7 +91,7 @@ actor_batch::actor_batch(const host_context& context, actor_rows& rows, const ba
     job_{job},
     rows_{rows},
     record_{std::move(record)},
-    handlers_{context, rows_, record_, outcome_.post_commit} {
+    handlers_{context, rows_, record_, outcome_.post_commit, job.indexes.get()} {
   if (record_.version == 0)
     record_.keep_until = started_at_ + record_retention;
 }
@@ -119,7 +119,9 @@ void actor_batch::collect_changes(const actor_record& before) {
   outcome_.size += record_.promises.size() * promise_number_bytes;
   outcome_.changes = rows_.take_changes();
   for (const auto& [name, change] : outcome_.changes) {
-    require_invariant(std::string_view{name}.substr(1).starts_with(id), "a run changes only the rows of its own actor");
+    auto is_own = kind_of(name) == row_kind::index_entry ? parse_name(name).value().actor == job_.actor
+                                                         : std::string_view{name}.substr(1).starts_with(id);
+    require_invariant(is_own, "a run changes only the rows of its own actor");
     require_invariant(kind_of(name) != row_kind::record, "a record changes only through the cache");
     context_.counters->record_error(change);
   }

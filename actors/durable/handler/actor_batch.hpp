@@ -22,8 +22,14 @@ struct due_row {
   std::string name;
 };
 
+/// Adds the entries that the actor lacks in an index. The result is an `actor_response`.
+struct backfill_task {
+  std::uint64_t index = 0; ///< An id in `batch_job::indexes`.
+  durable_id actor = {};
+};
+
 using actor_input = std::variant<request_batch, inbox_input, local_messages, due_row, effect_result, resolve_request,
-                                 repair_actor, incident>;
+                                 repair_actor, incident, backfill_task>;
 using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response>;
 
 inline bool is_repair(const actor_input& input, repair_kind kind) {
@@ -54,6 +60,7 @@ struct batch_job {
   std::uint64_t spills = 0;   ///< How many messages the processor has spilled.
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
+  index_catalog_ptr indexes;
   millis host_started_at = {};
   std::set<std::string> running_effects; ///< The `due_row` inputs whose attempt is still with the executor.
   bool follows_fence = false;            ///< True if a fenced batch of this actor may still be running.
@@ -182,6 +189,13 @@ private:
   void add_dead_letter(dead_letter content);
   actor_response retry_dead_letter(const std::string& name, dead_letter dead);
   input_result handle(const resolve_request& input);
+
+  // indexes.cpp
+  input_result handle(const backfill_task& input);
+  /// The actor must have a state.
+  [[nodiscard]] failure_or<std::vector<std::string>> current_entries(const index_definition& index) const;
+  /// Returns the response to a query's read that must not run. Unset if the actor still has the entry.
+  [[nodiscard]] std::optional<actor_response> check_index_entry(const index_entry_id& entry) const;
 
   // history.cpp
   void record_input(history_source source, const packed& message, const std::optional<durable_id>& sender,

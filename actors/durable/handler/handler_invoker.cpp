@@ -190,9 +190,10 @@ void handler_invoker::unload() {
 }
 
 void handler_invoker::set_state(std::optional<bytes> state) {
-  if (state) {
+  if (state)
     throw_if_error(check_size("the state", state->size(), durable_state_bytes_max));
-  } else {
+  update_indexes(state);
+  if (!state) {
     erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
     auto erase_own = [this](row_kind kind, std::size_t inline_rows) {
       erase_lazily(rows_.name(kind, encode_number(record_.incarnation)),
@@ -207,6 +208,7 @@ void handler_invoker::set_state(std::optional<bytes> state) {
   }
   record_.state = std::move(state);
   record_.layout.clear();
+  record_.changed_at_ms = static_cast<std::uint64_t>(now().count());
   record_.state_version = context_.new_version();
   find_broken_promises();
 }
@@ -456,13 +458,16 @@ std::optional<bytes> handler_invoker::get_row(std::uint64_t table, std::string_v
   return found ? std::move(found->value) : std::nullopt;
 }
 
-detail::table_rows handler_invoker::list_rows(std::uint64_t table, std::string_view first, std::size_t limit) {
+detail::table_rows handler_invoker::list_rows(std::uint64_t table, const detail::table_scan& scan) {
   check_thread();
   detail::table_rows found;
   auto skipped = table_row_name(table).size();
-  rows_.scan(table_row_name(table, first), table_row_name(table + 1), [&](const std::string& name, const bytes& value) {
+  name_range names{.first = table_row_name(table, scan.first),
+                   .end = scan.end ? table_row_name(table, *scan.end) : table_row_name(table + 1),
+                   .reverse = scan.reverse};
+  rows_.scan(names, [&](const std::string& name, const bytes& value) {
     found.emplace_back(name.substr(skipped), value);
-    return found.size() < limit;
+    return found.size() < scan.limit;
   });
   return found;
 }

@@ -42,8 +42,11 @@ bool takes_outcome(const detail::durable_handler* handler, detail::shape_source 
 
 class handler_invoker final : private detail::invocation {
 public:
-  handler_invoker(const host_context& context, actor_rows& rows, actor_record& record, post_commit_actions& post_commit)
+  /// `indexes` are those of the partition, or null if there is none.
+  handler_invoker(const host_context& context, actor_rows& rows, actor_record& record, post_commit_actions& post_commit,
+                  const index_catalog* indexes = nullptr)
     : context_{context},
+      indexes_{indexes},
       rows_{rows},
       record_{record},
       post_commit_{post_commit} {}
@@ -57,7 +60,8 @@ public:
   /// Destroys the object under supervision, because a handler's damage may show only in its destructor.
   void unload();
 
-  /// Replaces the encoded state. Without one, it destroys the actor.
+  /// Replaces the encoded state. Without one, it destroys the actor. Throws a `usage_error` before any change if the
+  /// state exceeds a limit.
   void set_state(std::optional<bytes> state);
 
   /// Decodes the state, with tables that read through this invoker.
@@ -138,7 +142,7 @@ private:
   std::uint64_t new_table() override;
   void drop_table(std::uint64_t table) override;
   std::optional<bytes> get_row(std::uint64_t table, std::string_view key) override;
-  detail::table_rows list_rows(std::uint64_t table, std::string_view first, std::size_t limit) override;
+  detail::table_rows list_rows(std::uint64_t table, const detail::table_scan& scan) override;
   void set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) override;
   void record_decode_error(const failure& error) override;
 
@@ -158,6 +162,7 @@ private:
   [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
   void record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions);
   void release_name(effect_row& effect);
+  void update_indexes(const std::optional<bytes>& state); // indexes.cpp
   void require_write(const char* action) const;
   void find_broken_promises();
   actor_response respond_with_promise(const detail::durable_handler& handler, const bytes& returned);
@@ -167,6 +172,7 @@ private:
                         post_commit_actions& actions);
 
   const host_context& context_;
+  const index_catalog* indexes_;
   actor_rows& rows_;
   actor_record& record_;
   post_commit_actions& post_commit_;

@@ -129,7 +129,11 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   auto state = patch_state(type, record_.state, is_set ? input.content : "{}");
   if (!state && (is_set || state.error().code == status::unknown_fields))
     return state.error();
-  handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
+  try {
+    handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
+  } catch (const usage_error& error) {
+    return failure{error.code, error.what()};
+  }
   append_history({.source = history_source::event, .message = "set", .reason = input.content});
   recheck_asks();
   if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor

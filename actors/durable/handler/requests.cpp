@@ -189,6 +189,8 @@ bool actor_batch::is_outbox_full() {
 }
 
 actor_response actor_batch::admit(const actor_request& request) {
+  if (auto mismatch = request.found_by ? check_index_entry(*request.found_by) : std::nullopt)
+    return *std::move(mismatch);
   trace_scope traced{handlers_.trace(), request.trace};
   if (repair_ != nullptr)
     return run_handler(history_source::repair, request.message);

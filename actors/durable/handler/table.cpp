@@ -81,12 +81,15 @@ std::optional<bytes> table_base::get_row(const std::string& key) const {
   return empty() || key < head_.floor ? std::nullopt : rows.get_row(head_.number, key);
 }
 
-table_rows table_base::list_rows(const std::string& first, std::size_t limit) const {
+table_rows table_base::list_rows(table_scan scan) const {
   auto& rows = in();
-  if (empty() || limit == 0)
+  if (empty() || scan.limit == 0)
     return {};
-  auto found = rows.list_rows(head_.number, std::max(first, head_.floor), std::min<std::uint64_t>(limit, size()));
-  if (first <= head_.floor && !found.empty())
+  auto begins_at_floor = !scan.reverse && scan.first <= head_.floor;
+  scan.first = std::max(scan.first, head_.floor);
+  scan.limit = std::min<std::uint64_t>(scan.limit, size());
+  auto found = rows.list_rows(head_.number, scan);
+  if (begins_at_floor && !found.empty())
     head_.floor = found.front().first;
   return found;
 }

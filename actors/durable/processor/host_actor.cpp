@@ -118,6 +118,7 @@ public:
     if (auto resources = std::exchange(resources_, nullptr))
       resources->counters->add_host(worker_.partition, -1);
     jobs_.cancel();
+    index_watch_.reset();
     core_.reset();
     services_.reset();
     tasks_.clear();
@@ -169,6 +170,10 @@ private:
     };
     context.task_timeout = worker_.task_timeout;
     core_ = std::make_unique<processor>(std::move(context));
+    index_watch_ = resources_->app->release->watch_indexes([weak = address()] {
+      if (auto self = caf::actor_cast<host_actor>(weak))
+        caf::anon_send(self, host_wakeup{millis{0}});
+    });
   }
 
   /// A burst of messages shares its jobs, proposals and bundles.
@@ -329,6 +334,7 @@ private:
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<node_services> services_;
+  std::shared_ptr<void> index_watch_; ///< Wakes an idle host.
 };
 
 } // namespace

@@ -280,6 +280,8 @@ void processor::measure_requests(const queued_input& input, const request_batch_
 }
 
 void processor::respond(const queued_input& input, input_result& result) {
+  if (const auto* backfill = std::get_if<backfill_task>(input.content.get()))
+    return indexes_.on_backfilled(backfill->actor, std::get<actor_response>(result));
   if (input.slot.task == 0) // a due row or a local message
     return;
   if (const auto* batch = std::get_if<request_batch_result>(&result))
@@ -296,6 +298,8 @@ void processor::respond(const queued_input& input, input_result& result) {
 void processor::reject(const queued_input& input, const failure& error) {
   measure_requests(input, {request_batch_status::failed});
   actor_response response{error.code, bytes{error.message}};
+  if (const auto* backfill = std::get_if<backfill_task>(input.content.get()))
+    return indexes_.on_backfilled(backfill->actor, response);
   if (std::holds_alternative<request_batch>(*input.content))
     response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
   else if (std::holds_alternative<resolve_request>(*input.content) || class_of(*input.content) == run_class::repair)

@@ -53,6 +53,8 @@ host_output processor::take_output() {
     pipeline_.poll();
   if (startup_ == startup::opening && pipeline_.is_open())
     load_shared_rows({}, {});
+  if (startup_ == startup::complete)
+    indexes_.poll();
   if (startup_ >= startup::spilling)
     poll_batch();
   if (startup_ == startup::complete) {
@@ -78,6 +80,8 @@ void processor::load_shared_rows(const row_storage::deadline_cursor& first, inhe
       return;
     }
     receipts_.inherit(page->rows);
+    for (const auto& each : page->index_states)
+      indexes_.inherit(each);
     auto all = found;
     std::ranges::copy(page->staging_rows, std::back_inserter(all));
     if (page->next)
@@ -89,7 +93,8 @@ void processor::load_shared_rows(const row_storage::deadline_cursor& first, inhe
 
 /// Afterwards, memory has every staged row. Oldest first, so that the latest receipt of a channel remains.
 void processor::spill_inherited(inherited_rows rows) {
-  if (rows.empty())
+  auto replaces_index_states = indexes_.start();
+  if (rows.empty() && !replaces_index_states)
     return finish_startup();
   startup_ = startup::spilling;
   std::ranges::stable_sort(rows, {}, &receipt_table::inherited_staging_row::sequence);
@@ -201,6 +206,10 @@ void processor::admit_salvaged_ask(const std::string& name) {
     return;
   ++queues.due_rows;
   enqueue(actor, {std::make_shared<actor_input>(due_row{name})}).due_rows.insert(name);
+}
+
+void processor::admit_backfill(const durable_id& actor, std::uint64_t index) {
+  enqueue(actor, {std::make_shared<actor_input>(backfill_task{index, actor})});
 }
 
 void processor::on_due(due_queue queue, due_work& work) {

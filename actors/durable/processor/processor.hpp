@@ -2,6 +2,7 @@
 /// never blocks, and uses no CAF or threads.
 #pragma once
 
+#include "actors/durable/index/index_builder.hpp"
 #include "actors/durable/messaging/inbox.hpp"
 #include "actors/durable/messaging/outbox.hpp"
 #include "actors/durable/processor/activation.hpp"
@@ -78,6 +79,7 @@ private:
   [[nodiscard]] std::size_t due_rows_limit(due_queue queue) const;
   void admit_due_row(due_queue queue, const std::string& name, millis deadline, bool is_retry);
   void admit_salvaged_ask(const std::string& name);
+  void admit_backfill(const durable_id& actor, std::uint64_t index);
   void on_due(due_queue queue, due_work& work);
 
   // inputs.cpp
@@ -135,6 +137,8 @@ private:
   due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
   salvaged_asks salvaged_asks_{io_, [this](const std::string& name) { admit_salvaged_ask(name); }};
   cleanup_queue cleanup_{io_, scanner_};
+  index_builder indexes_{io_, cleanup_,
+                         [this](const durable_id& actor, std::uint64_t id) { admit_backfill(actor, id); }};
   outbox outbox_{io_, cleanup_, [this](const staging_area::staged_row& message) { on_unstaged(message); }};
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
   running_effects effects_{io_};

@@ -160,6 +160,7 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
   job->follows_fence = !actor.fenced.empty();
   job->host_started_at = io_.started_at;
   job->admission = scanner_.latest_backlog();
+  job->indexes = indexes_.active();
   for (const auto& name : actor.due_rows)
     if (effects_.contains(name))
       job->running_effects.insert(name);
@@ -194,13 +195,14 @@ finished_run& processor::end_run(activation& actor) {
 }
 
 void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& result) {
+  auto has_outdated_indexes = std::get<phase::running>(actor.state).job->indexes != indexes_.active();
   auto& run = end_run(actor);
   if (!result)
     return decide(run, result.error());
   auto& outcome = run.outcome = std::move(result).value();
   if (run.inputs.empty())
     return decide(run, {status::errored, "the run has been discarded"});
-  if (outcome.results.empty())
+  if (outcome.results.empty() || has_outdated_indexes)
     return defer(run);
   requeue(run, outcome.results.size());
   auto& mean = actor.queues->mean_run_time;

@@ -46,6 +46,32 @@ std::optional<reported_problem> release_gate::problem() const {
                           .causes = causes_};
 }
 
+void release_gate::set_indexes(index_catalog latest) {
+  std::unique_lock lock{mutex_};
+  if (latest.version <= indexes_->version)
+    return;
+  indexes_ = std::make_shared<index_catalog>(std::move(latest));
+  index_version_ = indexes_->version;
+  auto watchers = index_watchers_;
+  lock.unlock();
+  for (const auto& weak : watchers)
+    if (auto on_change = weak.lock())
+      (*on_change)();
+}
+
+index_catalog_ptr release_gate::indexes() const {
+  std::lock_guard guard{mutex_};
+  return indexes_;
+}
+
+std::shared_ptr<void> release_gate::watch_indexes(std::function<void()> on_change) {
+  auto watcher = std::make_shared<std::function<void()>>(std::move(on_change));
+  std::lock_guard guard{mutex_};
+  std::erase_if(index_watchers_, [](const auto& each) { return each.expired(); });
+  index_watchers_.push_back(watcher);
+  return watcher;
+}
+
 std::optional<failure> release_gate::check(const request_batch& batch) {
   std::unique_lock lock{mutex_};
   if (!catalog_ || batch.schema_digest == 0 || compatible_.contains(batch.schema_digest))

@@ -1,11 +1,12 @@
-/// Whether a node's release may run, and which client schemas it may serve. The release watcher sets it. Thread-safe.
+/// Whether a node's release may run, which client schemas it may serve, and which indexes the cluster has.
+/// The release watcher sets it. Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <mutex>
 #include <unordered_set>
 
-#include "actors/durable/protocol.hpp"
+#include "actors/durable/index/definitions.hpp"
 
 namespace kommander::durable {
 
@@ -31,6 +32,19 @@ public:
   /// Fails with `schema_conflict`, or with `not_found` if the client must send the schema behind its digest.
   [[nodiscard]] std::optional<failure> check(const request_batch& batch);
 
+  /// Ignores a catalog that is not newer.
+  void set_indexes(index_catalog latest);
+
+  /// Returns the newest catalog that this node has seen; never null. A partition may have a newer one.
+  [[nodiscard]] index_catalog_ptr indexes() const;
+
+  [[nodiscard]] std::uint64_t index_version() const noexcept {
+    return index_version_;
+  }
+
+  /// Calls `on_change` after each change of the catalog, for as long as the result lives.
+  [[nodiscard]] std::shared_ptr<void> watch_indexes(std::function<void()> on_change);
+
 private:
   std::atomic<bool> is_open_ = true;
   mutable std::mutex mutex_;
@@ -39,6 +53,9 @@ private:
   std::vector<std::uint64_t> causes_; ///< See `reported_problem::causes`.
   std::shared_ptr<const catalog> catalog_;
   std::unordered_set<std::uint64_t> compatible_; ///< Digests of client schemas that agree with `catalog_`.
+  index_catalog_ptr indexes_ = std::make_shared<index_catalog>();
+  std::atomic<std::uint64_t> index_version_ = 0;
+  std::vector<std::weak_ptr<std::function<void()>>> index_watchers_;
 };
 
 } // namespace kommander::durable

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "actors/caf/blocking_pool.hpp"
+#include "actors/caf/checked_request.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/restore_pause.hpp"
 #include "actors/durable/cluster_metadata.hpp"
@@ -58,6 +59,10 @@ std::string copy_path(const std::string& directory) {
 
 failure_or<catalog> parse_catalog(const detail::metadata_value& stored) {
   return stored.content.empty() ? catalog{} : decode<catalog>(stored.content);
+}
+
+failure_or<index_catalog> parse_indexes(const detail::metadata_value& stored) {
+  return stored.content.empty() ? index_catalog{} : decode<index_catalog>(stored.content);
 }
 
 failure conflict_with(const detail::metadata_value& stored, const std::string& reason) {
@@ -177,6 +182,10 @@ private:
       app_->supervision->set_type_suspensions(latest.content);
     app_->supervision->set_salvage_time(values[salvage_time_key].content);
     app_->supervision->set_pause(values[restore_pause_key].content);
+    if (auto indexes = parse_indexes(values[index_catalog_key]))
+      app_->release->set_indexes(*std::move(indexes));
+    if (accepted_version_)
+      declare_indexes();
     const auto& stored = values[catalog_key];
     if (is_rejected_ || accepted_version_ == stored.version)
       return;
@@ -192,12 +201,47 @@ private:
       return reject(conflict_with(stored, "an operator has replaced the schema with that of another release"));
     if (*next == *current) {
       accepted_version_ = stored.version;
-      return app_->release->open(std::make_shared<catalog>(*std::move(current)));
+      app_->release->open(std::make_shared<catalog>(*std::move(current)));
+      return declare_indexes();
     }
     if (!accepted_version_ && app_->release->is_open())
       wait("the node's copy of the schema was outdated", "");
     if (!std::exchange(is_proposing_, true))
       propose({stored.version, encode(*next)});
+  }
+
+  /// Once for each start, or two releases that disagree would add and drop an index in turns for as long as both run.
+  void declare_indexes() {
+    if (has_declared_indexes_ || is_proposing_)
+      return;
+    auto values = map_->metadata;
+    auto stored = values[index_catalog_key];
+    auto parsed = parse_indexes(stored);
+    auto current = parsed ? *std::move(parsed) : index_catalog{};
+    auto with_release = [this, current](hlc_timestamp now) {
+      return apply_release(current, app_->indexes, release_.own.retired, now);
+    };
+    has_declared_indexes_ = with_release({}).version == current.version;
+    if (has_declared_indexes_)
+      return;
+    is_proposing_ = true;
+    request_checked(*this, node_, get_clock{}, [this, stored, with_release](const failure_or<hybrid_clock>& log_clock) {
+      if (!log_clock)
+        return void(delayed_send(this, acceptance_backoff, retry_acceptance{}));
+      propose_indexes({stored.version, encode(with_release(log_clock->now()))});
+    });
+  }
+
+  void propose_indexes(detail::metadata_value next) {
+    request_metadata(*this, caf::actor_cast<caf::strong_actor_ptr>(node_), {index_catalog_key, std::move(next)},
+                     acceptance_timeout, [this](const failure_or<detail::metadata_value>& result) {
+                       has_declared_indexes_ = result.ok();
+                       if (!result && result.error().code == status::payload_too_large) {
+                         log_->error("the cluster cannot store this release's indexes: {}", result.error().message);
+                         has_declared_indexes_ = true;
+                       }
+                       delayed_send(this, acceptance_backoff, retry_acceptance{});
+                     });
   }
 
   /// Only the resulting map opens the gate, so a lost response or a lost race needs no handling of its own.
@@ -253,6 +297,7 @@ private:
   std::shared_ptr<const partition_map> map_ = std::make_shared<partition_map>();
   bool is_current_ = false; ///< True once `map_` has all changes from before the node's start.
   bool is_overdue_ = false, is_proposing_ = false, is_rejected_ = false;
+  bool has_declared_indexes_ = false;
   std::optional<std::uint64_t> accepted_version_, suspensions_version_;
   std::string logged_remedy_;
 };

@@ -64,6 +64,8 @@ public:
 
   void compare_root(const std::string& title) {
     root_ = title;
+    if (title.starts_with("index "))
+      return compare_index(stored_.sections.at(title), release_.sections.at(title));
     for (queue_.emplace_back(title, title); !queue_.empty(); queue_.pop_front()) {
       const auto& [before, now] = queue_.front();
       if (!stored_.sections.contains(before) || !release_.sections.contains(now))
@@ -88,6 +90,14 @@ public:
 private:
   void conflict(const std::string& text) {
     conflicts.push_back("In the " + root_ + ", " + text.substr(0, 1000));
+  }
+
+  void compare_index(const member_list& before, const member_list& now) {
+    if (before != now)
+      conflict(fmt::format("the fields were {}, but are now {}: give the changed index a new name, and add \"{}\" to "
+                           "durable_options::retired",
+                           join_with(before, ", ", &schema_member::type), join_with(now, ", ", &schema_member::type),
+                           name_in_title(root_)));
   }
 
   void compare_fields(const std::string& owner, const member_list& before, const member_list& now) {
@@ -250,9 +260,16 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
                     name));
       continue;
     }
-    auto goes_with_actor =
-      title.starts_with("message ") && !release.sections.contains("actor " + name.substr(0, name.find('.')));
-    if (!goes_with_actor && !release.retired.contains(name))
+    auto is_index = title.starts_with("index ");
+    auto goes_with_actor = (is_index || title.starts_with("message "))
+                           && !release.sections.contains("actor " + name.substr(0, name.find('.')));
+    if (goes_with_actor || release.retired.contains(name))
+      continue;
+    if (is_index)
+      comparison.conflicts.push_back(fmt::format(
+        "The {} is missing: restore its KOMMANDER_INDEX, or drop it by adding \"{}\" to durable_options::retired",
+        title, name));
+    else
       comparison.conflicts.push_back(
         fmt::format("The {} is missing, which would orphan its data: restore it, declare a rename with "
                     "KOMMANDER_FIELDS_AS(new_name, \"{}\", ...), or add \"{}\" to durable_options::retired",

@@ -8,6 +8,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/schema/index_fields.hpp"
 #include "actors/durable/schema/trim.hpp"
 
 namespace kommander::durable {
@@ -154,6 +155,39 @@ failure_or<schema> describe_roots(const root_shapes& roots, const std::set<std::
   return std::move(describer.result);
 }
 
+/// Names the fields as they were first stored, so that a rename changes no index.
+void describe_index(const detail::index_declaration& index, schema& to) {
+  std::vector<schema_member> keys;
+  for (const auto& field : resolve_fields(index)) {
+    auto owner = to.sections.at("actor " + index.type).front().type;
+    std::vector<std::string> steps;
+    for (auto position : field.path) {
+      if (!to.sections.contains(owner)) // the name within a `ref`
+        break;
+      const auto& member = to.sections.at(owner).at(position);
+      steps.push_back(member.name);
+      owner = member.type;
+    }
+    keys.push_back({fmt::format("field {}", keys.size() + 1), join_with(steps, ".")});
+  }
+  if (!to.sections.emplace(fmt::format("index {}.{}", index.type, index.name), std::move(keys)).second)
+    throw invalid_argument(
+      fmt::format("the actor {} has two indexes with the name {}: rename one of them", index.type, index.name));
+}
+
+failure_or<schema> with_indexes(schema release, const std::vector<detail::durable_type>& types) try {
+  for (const auto& type : types) {
+    if (type.indexes.size() > indexes_max)
+      return invalid_argument(fmt::format("the actor {} has {} indexes, but the maximum is {}: remove some", type.name,
+                                          type.indexes.size(), indexes_max));
+    for (const auto* index : type.indexes)
+      describe_index(*index, release);
+  }
+  return release;
+} catch (const failure& error) {
+  return error;
+}
+
 failure_or<schema> read_schema_file(const std::string& path) {
   std::ifstream file{path};
   schema found;
@@ -164,7 +198,7 @@ failure_or<schema> read_schema_file(const std::string& path) {
     if (auto colon = line.find(": "); line.starts_with("  ") && colon != std::string::npos && members != nullptr)
       members->push_back({line.substr(2, colon - 2), line.substr(colon + 2)});
     else if (kind == "actor" || kind == "message" || kind == "effect" || kind == "value" || kind == "struct"
-             || kind == "enum")
+             || kind == "enum" || kind == "index")
       members = &found.sections[line];
     else if (!line.empty() && !line.starts_with('#'))
       return invalid_argument("the schema file " + path + " has the invalid line \"" + line.substr(0, 100)
@@ -221,7 +255,8 @@ failure_or<schema> schema_of(const std::vector<detail::durable_type>& types, con
     if (handler.result_shape != nullptr) // like an appended field, so an effect can gain a result
       members.push_back({"response", handler.result_shape});
   }
-  return describe_roots(roots, options.retired);
+  auto release = describe_roots(roots, options.retired);
+  return release ? with_indexes(*std::move(release), types) : release;
 }
 
 failure_or<schema> schema_of(const std::string& type, std::span<const detail::handle_message> messages) {

@@ -23,7 +23,7 @@ struct schema_member {
 KOMMANDER_FIELDS(schema_member, name, type)
 
 struct schema {
-  /// By title. The *roots* are `actor account`, `message account.deposit`, `effect mail` and `value transfer`. Their
+  /// By title. The *roots* are `actor account`, `message account.deposit`, `index account.by_owner`, `effect mail` and `value transfer`. Their
   /// types refer to `struct address` and `enum color`; different definitions of one name end in `#2`, `#3` and so on.
   std::map<std::string, std::vector<schema_member>> sections = {};
   /// The names in `durable_options::retired`. Empty in a catalog.

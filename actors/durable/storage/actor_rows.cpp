@@ -7,9 +7,6 @@ namespace kommander::durable {
 
 namespace {
 
-/// Upper bound on what encoding adds to a change's name and value.
-constexpr std::size_t change_overhead_bytes = 32;
-
 // Limits for one `erase_range_limited` call: the bytes of names it removes, and of values it reads.
 constexpr std::size_t erased_names_bytes_max = std::size_t{64} << 10, erased_values_bytes_max = std::size_t{8} << 20;
 
@@ -17,31 +14,48 @@ std::size_t size_of(const row_change& x) {
   return x.name.size() + (x.value ? x.value->size() : 0) + change_overhead_bytes;
 }
 
+/// The changes from `next` to `end` are those within `names`, in the order of the scan.
+template <class Iterator>
+void merge_with_changes(const key_rows& stored, const name_range& names, Iterator next, Iterator end,
+                        const actor_rows::visitor& visit) {
+  auto keep_going = true;
+  auto visit_change = [&] {
+    if (const auto& value = next->second.value)
+      keep_going = visit(next->first, *value);
+    ++next;
+  };
+  stored.scan(names, [&](const row& each) {
+    while (keep_going && next != end && (names.reverse ? next->first > each.name : next->first < each.name))
+      visit_change();
+    if (keep_going && (next == end || next->first != each.name))
+      keep_going = visit(each.name, each.value);
+    return keep_going;
+  });
+  while (keep_going && next != end)
+    visit_change();
+}
+
 } // namespace
 
 void throw_corrupt_row(std::string_view name, const failure& error) {
-  if (kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts || is_staging_row(name))
+  auto kind = kind_of(name);
+  if (kind == row_kind::last_batch || kind == row_kind::receipts || kind == row_kind::index_state
+      || is_staging_row(name))
     throw std::runtime_error{"a shared row of the partition is damaged: " + error.message};
   throw std::runtime_error{"a row of " + describe_actor(parse_name(name).value_or(row_name{}).actor)
                            + " is damaged: " + error.message};
 }
 
-void scan_changed_rows(const key_rows& stored, const change_map& changes, const std::string& first,
-                       const std::string& end, const actor_rows::visitor& visit) {
-  auto next = changes.lower_bound(first);
-  auto keep_going = true;
-  auto visit_changes_before = [&](const std::string& name) {
-    for (; keep_going && next != changes.end() && next->first < name; ++next)
-      if (const auto& value = next->second.value)
-        keep_going = visit(next->first, *value);
-  };
-  stored.scan({.first = first, .end = end}, [&](const row& each) {
-    visit_changes_before(each.name);
-    if (keep_going && (next == changes.end() || next->first != each.name))
-      keep_going = visit(each.name, each.value);
-    return keep_going;
-  });
-  visit_changes_before(end);
+void scan_changed_rows(const key_rows& stored, const change_map& changes, const name_range& names,
+                       const actor_rows::visitor& visit) {
+  if (names.first >= names.end)
+    return;
+  auto first = changes.lower_bound(names.first);
+  auto end = changes.lower_bound(names.end);
+  if (names.reverse)
+    merge_with_changes(stored, names, std::make_reverse_iterator(end), std::make_reverse_iterator(first), visit);
+  else
+    merge_with_changes(stored, names, first, end, visit);
 }
 
 template <class Access>
@@ -70,7 +84,11 @@ std::optional<row_change> actor_rows::get(const std::string& name) const {
 }
 
 void actor_rows::scan(const std::string& first, const std::string& end, const visitor& visit) const {
-  track_disk_error([&] { scan_changed_rows(stored_rows_, changes_, first, end, visit); });
+  scan({.first = first, .end = end}, visit);
+}
+
+void actor_rows::scan(const name_range& names, const visitor& visit) const {
+  track_disk_error([&] { scan_changed_rows(stored_rows_, changes_, names, visit); });
 }
 
 bool actor_rows::had_row(const std::string& prefix) const {

@@ -28,9 +28,8 @@ T decode_row(std::string_view name, const bytes& value) {
 /// By row name.
 using change_map = std::map<std::string, row_change, std::less<>>;
 
-/// Visits the rows in [`first`, `end`) as they are after the changes. The visitor returns false to stop.
-void scan_changed_rows(const key_rows& stored, const change_map& changes, const std::string& first,
-                       const std::string& end,
+/// Visits the rows as they are after the changes. `names` has an end and no prefix. The visitor returns false to stop.
+void scan_changed_rows(const key_rows& stored, const change_map& changes, const name_range& names,
                        const std::function<bool(const std::string& name, const bytes& value)>& visit);
 
 /// Every function throws on a disk error. `rethrow_disk_error` throws that error again later.
@@ -84,6 +83,7 @@ public:
 
   /// Scans the names in [`first`, `end`).
   void scan(const std::string& first, const std::string& end, const visitor& visit) const;
+  void scan(const name_range& names, const visitor& visit) const;
 
   /// Scans the messages for `receiver`, starting at number `first`.
   void scan_outbox(const durable_id& receiver, std::uint64_t first, const visitor& visit) const;

@@ -29,6 +29,11 @@ void cleanup_queue::add(cleanup_change next, millis delay) {
   push({std::move(next), size}, delay);
 }
 
+void cleanup_queue::add(shared_change next, millis delay) {
+  auto size = next.row.name.size() + (next.value ? next.value->size() : 0) + cleanup_item_bytes;
+  push({std::move(next), size}, delay);
+}
+
 void cleanup_queue::add(spill next, std::size_t spilled_bytes, std::function<void()> callback) {
   auto size = next.row.name.size() + spilled_bytes / spilled_bytes_divisor + cleanup_item_bytes;
   push({std::move(next), size, std::move(callback)}, {});
@@ -62,6 +67,8 @@ std::size_t cleanup_queue::take(commit_batch& to) {
       to.cleanup.push_back(*change);
     else if (const auto* removal = std::get_if<spill>(&next.content))
       to.spills.push_back(*removal);
+    else if (const auto* shared = std::get_if<shared_change>(&next.content))
+      to.shared.push_back(*shared);
   }
   if (in_flight_ == items_.size())
     flush_at_ = millis::max();

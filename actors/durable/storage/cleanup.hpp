@@ -18,6 +18,7 @@ public:
 
   /// The change waits at most `delay` for a commit batch.
   void add(cleanup_change next, millis delay);
+  void add(shared_change next, millis delay);
 
   /// Joins the next commit batch, in which it precedes the changes above. `callback` runs at that commit.
   void add(spill next, std::size_t spilled_bytes, std::function<void()> callback);
@@ -47,7 +48,7 @@ public:
 
 private:
   struct item {
-    std::variant<std::monostate, cleanup_change, spill> content = {};
+    std::variant<std::monostate, cleanup_change, spill, shared_change> content = {};
     std::size_t size = 0;
     std::function<void()> callback = {};
   };

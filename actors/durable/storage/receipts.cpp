@@ -53,6 +53,8 @@ receipt_table::page receipt_table::load(const host_context& context, const row_s
       found.rows.push_back({id, without_responses(decode_row<receipt_row>(each.name, each.value))});
     else if (is_staging_row(each.name))
       found.staging_rows.push_back({id, decode_row<staging_row>(each.name, each.value).sequence, each.value.size()});
+    else if (kind_of(each.name) == row_kind::index_state)
+      found.index_states.push_back(each);
     else if (id != last_batch_row(context.keys.last)) // from before a split or merge
       found.rows.push_back({id, {}});
   }

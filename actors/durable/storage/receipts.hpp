@@ -58,6 +58,7 @@ public:
     std::vector<stored_row> rows; ///< An obsolete one has no receipts.
     std::optional<row_storage::deadline_cursor> next;
     std::vector<inherited_staging_row> staging_rows = {};
+    std::vector<row> index_states = {};
   };
 
   /// Reads a part of what earlier processors have left. Blocks.

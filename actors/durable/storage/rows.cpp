@@ -4,6 +4,24 @@
 
 namespace kommander::durable {
 
+namespace {
+
+/// Entries sort by their values, so the actor's name comes last. The suffix is the index id with the values.
+std::optional<row_name> parse_index_entry(std::string_view text) {
+  if (!text.ends_with('\0'))
+    return std::nullopt;
+  text.remove_suffix(1);
+  auto type_end = text.find('\0');
+  auto values_end = text.rfind('\0');
+  if (type_end == values_end)
+    return std::nullopt;
+  return row_name{row_kind::index_entry,
+                  {std::string{text.substr(0, type_end)}, std::string{text.substr(values_end + 1)}},
+                  std::string{text.substr(type_end + 1, values_end - type_end - 1)}};
+}
+
+} // namespace
+
 std::uint32_t hash_of(const durable_id& actor) {
   return routing_value(encode_id(actor));
 }
@@ -72,6 +90,8 @@ std::string name_of(row_kind kind, const durable_id& actor, std::string_view suf
 }
 
 std::uint32_t hash_of_row(std::string_view name) {
+  if (kind_of(name) == row_kind::index_entry)
+    return hash_of(parse_name(name).value_or(row_name{}).actor);
   auto type_end = name.find('\0', 1);
   auto id_end = type_end == name.npos ? type_end : name.find('\0', type_end + 1);
   return id_end == name.npos ? hash_of({}) : routing_value(name.substr(1, id_end));
@@ -90,6 +110,8 @@ std::optional<row_name> parse_name(std::string_view name) {
     return std::nullopt;
   auto kind = static_cast<row_kind>(name.front());
   name.remove_prefix(1);
+  if (kind == row_kind::index_entry)
+    return parse_index_entry(name);
   auto actor = consume_id(name);
   return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
 }
@@ -158,8 +180,14 @@ std::string group_of(std::string_view name, bool listed) {
     case row_kind::timer:
     case row_kind::staged_messages:
     case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
+    case row_kind::index_entry:
+      return group_of_index(name.substr(1, end - 1), read_big_endian(name.substr(end + 1, sizeof(std::uint64_t))));
     default: return {};
   }
+}
+
+std::string group_of_index(std::string_view type, std::uint64_t id) {
+  return std::string{static_cast<char>(row_kind::index_entry), '!'}.append(type) + '.' + std::to_string(id);
 }
 
 bytes pack_guarded(const guarded_value& value) {

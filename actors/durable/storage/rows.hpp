@@ -22,17 +22,20 @@ enum class row_kind : char {
   garbage = 'g',      ///< Number: `garbage_row`.
   history = 'h',      ///< Number: `history_entry`.
   inbox = 'i',        ///< Sender: `inbox_receipt`.
-  result = 'j',       ///< Number of a promise: `result_row`.
-  key = 'k',          ///< Idempotency key: `idempotency_row`.
-  channel = 'l',      ///< Receiver: `channel_row`. Listed while it has an error.
-  timer = 'm',        ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
-  effect_name = 'n',  ///< Incarnation, name: the row name of the pending effect.
-  outbox = 'o',       ///< Receiver, number: `envelope`.
-  promise = 'p',      ///< Number: `promise_row`. Listed.
-  ask = 'q',          ///< Incarnation, number: `ask_row`. Listed, unless it is from Kommander 0.10.
-  purged_ask = 'Q',   ///< Number: `purged_ask`.
-  receipt = 'r',      ///< Client id: `request_receipt`.
-  suspension = 's',   ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
+  /// The type, a zero, the id of the index, the values, a zero, the actor's name and a zero. No content. Listed.
+  index_entry = 'I',
+  index_state = 'J', ///< A shared row, with a random name: `index_state`. Listed.
+  result = 'j',      ///< Number of a promise: `result_row`.
+  key = 'k',         ///< Idempotency key: `idempotency_row`.
+  channel = 'l',     ///< Receiver: `channel_row`. Listed while it has an error.
+  timer = 'm',       ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
+  effect_name = 'n', ///< Incarnation, name: the row name of the pending effect.
+  outbox = 'o',      ///< Receiver, number: `envelope`.
+  promise = 'p',     ///< Number: `promise_row`. Listed.
+  ask = 'q',         ///< Incarnation, number: `ask_row`. Listed, unless it is from Kommander 0.10.
+  purged_ask = 'Q',  ///< Number: `purged_ask`.
+  receipt = 'r',     ///< Client id: `request_receipt`.
+  suspension = 's',  ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
   repair = 'u',      ///< No suffix: the log time of the last `resume`, `set` or `destroy`. Overrules earlier incidents.
   table = 't',       ///< Table number, key: the application's value.
   recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
@@ -62,6 +65,9 @@ due_queue queue_of(std::string_view name);
 /// Returns the "deadline" of an ask or promise row. It sorts the rows of one kind and actor type by their age, to about a
 /// second, so that the oldest is found with one seek. Rarely, two types share a range of keys.
 millis wait_index_key(row_kind kind, std::string_view type, millis since);
+
+/// Upper bound on what encoding adds to a change's name and value.
+inline constexpr std::size_t change_overhead_bytes = 32;
 
 /// Sender and receiver.
 using channel_id = std::pair<durable_id, durable_id>;
@@ -105,8 +111,9 @@ std::uint64_t queue_position(std::string_view effect);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
 /// records, suspensions, dead letters, effects, channels, timers, promises, asks, outbox rows and their staging rows are
-/// counted.
+/// counted. So are index entries, whose type is followed by a dot and the id of their index, in decimal.
 std::string group_of(std::string_view name, bool listed);
+std::string group_of_index(std::string_view type, std::uint64_t id);
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
 /// therefore only triggers a check of the guard.
@@ -153,8 +160,9 @@ struct actor_record {
   bool has_purged = false;
   std::uint64_t destroyed_at = 0; ///< Log clock reading at the last `destroy`, comparable with message numbers.
   std::vector<std::uint64_t> promises = {}; ///< The numbers of the pending ones, ascending. All are in the state.
-  std::uint64_t failures = 0; ///< Dead letters and failed timers so far. Each one wakes the waiting callers.
-  bool needs_recheck = false; ///< The state has changed since the recheck row's pass began.
+  std::uint64_t failures = 0;      ///< Dead letters and failed timers so far. Each one wakes the waiting callers.
+  bool needs_recheck = false;      ///< The state has changed since the recheck row's pass began.
+  std::uint64_t changed_at_ms = 0; ///< Log time at which the state was last saved. 0 before rules version 3.
 
   [[nodiscard]] bool is_outbox_at_limit() const noexcept {
     return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
@@ -168,9 +176,9 @@ struct actor_record {
     outbox_bytes -= size;
   }
 };
-KOMMANDER_FIELDS_AND_TAIL(actor_record, (promises, failures, needs_recheck), version, state, last_number, incarnation,
-                          outbox_messages, outbox_bytes, keep_until, layout, state_version, is_suspended, waiting_asks,
-                          named_effects, history_first, history_end, has_purged, destroyed_at)
+KOMMANDER_FIELDS_AND_TAIL(actor_record, (promises, failures, needs_recheck, changed_at_ms), version, state, last_number,
+                          incarnation, outbox_messages, outbox_bytes, keep_until, layout, state_version, is_suspended,
+                          waiting_asks, named_effects, history_first, history_end, has_purged, destroyed_at)
 
 struct outbox_usage {
   std::uint64_t messages = 0;

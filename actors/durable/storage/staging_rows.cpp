@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/common/invariant.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -78,6 +80,7 @@ std::optional<row> rows_with_staged::get(std::string_view name) const {
 }
 
 void rows_with_staged::scan(const name_range& names, const row_visitor& visit) const {
+  require_invariant(!names.reverse, "only the tables of a running handler are scanned in reverse");
   auto next = staged_.lower_bound(std::max(names.prefix, names.first));
   auto keep_going = true;
   auto visit_staged_before = [&](const std::string& end) {

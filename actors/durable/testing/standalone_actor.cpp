@@ -30,6 +30,11 @@ public:
       rows_{*this, {type().name, std::move(name)}} {
     if (auto error = durable::check_name("the name of an actor", rows_.actor().name))
       throw cluster_failure{error->message};
+    try {
+      app_->indexes = durable::define_indexes(app_->types);
+    } catch (const failure& error) {
+      throw cluster_failure{error.message};
+    }
     advance(std::chrono::sys_days{std::chrono::year{2030} / 1 / 1}.time_since_epoch());
   }
 
@@ -118,9 +123,13 @@ private:
   }
 
   void scan(const name_range& names, const row_visitor& visit) const override {
-    for (auto next = stored_.lower_bound(names.first); next != stored_.end() && next->first < names.end; ++next)
+    auto first = stored_.lower_bound(names.first);
+    auto end = stored_.lower_bound(std::max(names.first, names.end));
+    while (first != end) {
+      auto next = names.reverse ? --end : first++;
       if (!visit({next->first, next->second}))
         return;
+    }
   }
 
   static failure dead_letter_error(const detail::packed& message, const detail::call_outcome& outcome,

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -38,6 +39,14 @@ struct packed {
 KOMMANDER_FIELDS(packed, type, payload)
 
 using table_rows = std::vector<std::pair<std::string, bytes>>;
+
+/// Selects up to `limit` rows of a table by their encoded keys.
+struct table_scan {
+  std::string first = {};
+  std::optional<std::string> end = {};
+  std::size_t limit = 0;
+  bool reverse = false;
+};
 
 /// Rounds up and clamps the delay to between 0 and 10,000 years.
 std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept;
@@ -75,7 +84,7 @@ public:
   virtual std::uint64_t new_table() = 0;
   virtual void drop_table(std::uint64_t table) = 0;
   virtual std::optional<bytes> get_row(std::uint64_t table, std::string_view key) = 0;
-  virtual table_rows list_rows(std::uint64_t table, std::string_view first, std::size_t limit) = 0;
+  virtual table_rows list_rows(std::uint64_t table, const table_scan& scan) = 0;
   /// An unset `value` deletes the row.
   virtual void set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) = 0;
 
@@ -286,7 +295,7 @@ protected:
   /// Throws unless the table is a member of an actor whose handler is running.
   [[nodiscard]] invocation& in() const;
   [[nodiscard]] std::optional<bytes> get_row(const std::string& key) const;
-  [[nodiscard]] table_rows list_rows(const std::string& first, std::size_t limit) const;
+  [[nodiscard]] table_rows list_rows(table_scan scan) const;
   /// These two fail the invocation if the old row has data of a newer release.
   void put_row(const std::string& key, bytes value, shape_source type);
   bool erase_row(const std::string& key, shape_source type);
@@ -581,12 +590,28 @@ struct durable_handler {
   bool returns_promise = false;
 };
 
+/// One `KOMMANDER_INDEX`.
+struct index_declaration {
+  std::string type; ///< Stable name of the actor type.
+  std::string name;
+  std::string fields; ///< As written: "tags, author.name".
+  shape_source state_shape = nullptr;
+};
+
+/// The indexes of `T`, which add themselves before `main` begins. A type cannot list them, since they follow it.
+template <class T>
+std::list<index_declaration>& declared_indexes() {
+  static auto& all = *new std::list<index_declaration>; // a query may outlast the static objects
+  return all;
+}
+
 struct durable_type {
   std::string name;
   /// Decodes the object, or default-constructs it, and binds its tables to `in`. Throws if decoding fails.
   std::unique_ptr<durable_object> (*load)(const std::optional<bytes>& state, invocation& in) = nullptr;
   shape_source state_shape = nullptr;
   std::vector<durable_handler> handlers = {};
+  std::vector<const index_declaration*> indexes = {}; ///< They are never destroyed.
 
   /// Returns null if there is no such handler. All kinds of outcomes have the same one.
   [[nodiscard]] const durable_handler* find(std::string_view message,
@@ -674,6 +699,8 @@ durable_type describe(message_list<Messages...>) {
                              object_of<T>::template run_outcome<Outcome>, shape_of<typename parts::message>,
                              response_shape_of<typename parts::value>, &typeid(typename parts::value)});
   });
+  for (const auto& index : declared_indexes<T>())
+    type.indexes.push_back(&index);
   return type;
 }
 

@@ -193,6 +193,20 @@ public:
   /// Returns a client for test actors in `system`: that of node `number`, or for 0 one that outlives all nodes.
   [[nodiscard]] durable_client client(std::size_t number = 0) const;
 
+  /// Runs the cluster until a query has ended: `blog.run(blog.client().find(by_tag("dragons")))`.
+  template <class Value>
+  call_result<Value> run(const durable_query<Value>& query) {
+    return await(run_async(query), call_timeout);
+  }
+
+  /// Starts a query without waiting; see `await`.
+  template <class Value>
+  pending_ptr<failure_or<Value>> run_async(const durable_query<Value>& query) {
+    auto open = std::make_shared<pending<failure_or<Value>>>();
+    query.then([open](failure_or<Value> found) { open->value.emplace(std::move(found)); });
+    return open;
+  }
+
   /// Watches a read through `client(number)`, and records its results while the cluster runs.
   template <class T, class Read, class Value = response_to_message<T, Read>>
   [[nodiscard]] std::shared_ptr<watched<Value>> watch(std::string_view name, const Read& read, std::size_t number = 0) {

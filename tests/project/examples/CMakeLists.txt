@@ -41,7 +41,7 @@ if(NOT TARGET kommander-server)
   kommander_skip(guide "it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-test_pages(durable_http durable_http_test.cpp durable-http durable-operations)
+test_pages(durable_http durable_http_test.cpp durable-http durable-operations durable-indexes)
 target_link_libraries(test-durable_http PRIVATE CppHttplib::CppHttplib nlohmann_json::nlohmann_json)
 add_dependencies(test-durable_http kommanderctl)
 target_compile_definitions(test-durable_http PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommanderctl>"

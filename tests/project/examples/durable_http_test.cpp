@@ -214,6 +214,55 @@ CAF_TEST(exposing a type that the node does not host is rejected at startup) {
   CAF_CHECK(!started && test::contains(started.error().message, "offer_http names the type stranger"));
 }
 
+CAF_TEST(the queries of the page on indexes work and match their description) {
+  if (test::skipped(test::missing_program("curl")))
+    return;
+  bank_node alone;
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = alone.directory / "data";
+  settings.http_port = free_port();
+  settings.initial_partitions = 2;
+  settings.security.credentials_file =
+    test::write_credentials(alone.directory / "credentials",
+                            "* write\n" + test::credential_line("s", "read", test::token_of("s"), "actor=article/s*"));
+  auto blog = start_blog(alone.system, settings).value();
+  alone.node = blog.node();
+  CAF_REQUIRE(test::eventually([&] { return blog.count(by_tag()).get().ok(); }));
+  auto variables = "NODE=http://127.0.0.1:" + std::to_string(settings.http_port) + "\n";
+  for (const auto& each : test::commands_in(KOMMANDER_SOURCE_DIR "/include/reference/durable-indexes.md")) {
+    if (each.command.starts_with("QUERY="))
+      variables += each.command + "\n";
+    if (auto done = test::run_shell(variables + each.command); !test::fits(each.output, done.output))
+      CAF_ERROR(each.command << " prints " << done.output << " instead of " << each.output);
+  }
+  CAF_CHECK((newest_titles(blog, "dragons") == std::vector<std::string>{"Fafnir", "Smaug"}));
+  CAF_CHECK((names_since(blog, "dragons", {}) == std::vector<std::string>{"smaug", "fafnir"}));
+
+  httplib::Client client{"127.0.0.1", settings.http_port};
+  client.set_read_timeout(std::chrono::minutes{1});
+  test::openapi described{get(client, "/openapi.json").text};
+  auto post = [&](const std::string& index, const std::string& body, const httplib::Headers& headers = {}) {
+    auto path = "/v1/actor-queries/article/" + index;
+    auto response = read_response(client.Post(path, headers, body, "application/json"));
+    CAF_CHECK_EQUAL(described.check("POST", path, response.status, response.type, response.text), "");
+    return response;
+  };
+  auto first = post("by_tag", R"({"where": {"tags": "dragons"}, "limit": 1})").content;
+  auto second = post("by_tag", json{{"where", {{"tags", "dragons"}}}, {"after", first.at("next")}}.dump()).content;
+  CAF_CHECK(first["actors"][0]["name"] == "smaug" && second["actors"][0]["name"] == "fafnir"
+            && second["next"].is_null());
+  CAF_CHECK(post("by_tag", R"({"count": true})", {{"Authorization", "Bearer " + test::token_of("s")}}).content["count"]
+            == 2);
+  CAF_CHECK(fails(post("by_title", ""), 404, "not_applied", "It offers article/by_tag"));
+  CAF_CHECK(fails(post("by_tag", R"({"read": {"publish": {}}})"), 404, "not_applied", "does not offer the read"));
+  CAF_CHECK(fails(post("by_tag", R"({"from": 5})"), 400, "not_applied", "for the field tags"));
+  CAF_CHECK(fails(post("by_tag", R"({"limit": -1})"), 400, "not_applied", "must be a positive integer"));
+  CAF_CHECK(fails(post("by_tag", R"({"limt": 1})"), 400, "not_applied", "a query has no field"));
+  CAF_CHECK(fails(post("by_tag", R"({"after": "x"})"), 400, "not_applied", "is not from this query"));
+  CAF_CHECK(fails(post("by_tag", "[1"), 400, "not_applied", "not valid JSON"));
+}
+
 CAF_TEST(a traceparent header gives a span and a malformed one is ignored) {
   static std::atomic<std::size_t> spans;
   bank_node alone;

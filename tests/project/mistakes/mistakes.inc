@@ -170,3 +170,23 @@ void mistakes_of_durable_actors(caf::event_based_actor* self) {
   call(ann, withdraw{});                                     // does not take this message
   ask(self, ann, 42, [](int) {}, [](const caf::error&) {}); // does not take this message
 }
+
+struct indexed {
+  std::string name;
+  double weight = 0;
+  int age = 0;
+
+  void on(const deposit&);
+};
+KOMMANDER_FIELDS(indexed, name, weight, age)
+KOMMANDER_DURABLE(indexed, deposit)
+KOMMANDER_INDEX(indexed, by_name, name, age)
+KOMMANDER_INDEX(indexed, by_weight, weight) // an indexed field is an integer
+
+void mistakes_of_queries(const durable_client& people) {
+  people.find(by_name(42)).get();                 // does not have the type of the indexed field
+  people.find(by_name("ann").from(1.5)).get();    // does not have the type of the indexed field
+  people.find(by_name("ann", 1, 2)).get();        // more values than the index has fields
+  people.find(by_name("ann", 1).until(2)).get();  // already has a value
+  people.find(by_name("ann"), deposit{}).get();   // a query takes a read with a result
+}

@@ -396,46 +396,13 @@ private:
     }
   }
 
-  copy_source source_of(partition_id partition) {
-    return caf::actor_cast<copy_source>(node(leader_of(partition)));
-  }
-
-  log_index copy_state_of(partition_id partition, const std::string& directory) {
-    auto source = source_of(partition);
-    std::ofstream file{state_file_of(directory, partition), std::ios::binary};
-    state_part part;
-    for (std::uint64_t offset = 0; !part.last; offset += part.data.size()) {
-      part = must(checked(await(ask<state_part>(source, copy_state{partition, 1, offset, std::size_t{1} << 20}))));
-      file << part.data.view();
-    }
-    caf::anon_send(source, end_copy{partition, 1});
-    return part.index;
-  }
-
-  void copy_log_of(partition_id partition, log_index next, std::uint64_t until, const std::string& directory) {
-    auto source = source_of(partition);
-    std::ofstream file{log_file_of(directory, partition), std::ios::binary};
-    for (auto goes_on = true; goes_on;) {
-      auto part =
-        must(checked(await(ask<log_part>(source, copy_log{partition, 2, next, std::size_t{1} << 20, false}))));
-      goes_on = !part.entries.empty();
-      for (const auto& each : part.entries)
-        if (goes_on = goes_on && each.time.milliseconds() <= until; goes_on)
-          file << to_line(each), next = each.index + 1;
-    }
-    caf::anon_send(source, end_copy{partition, 2});
-  }
-
   std::vector<std::uint64_t> step_times_; ///< Of the archived steps of splits, merges and moves.
 };
 
 /// Restores one to four nodes, and lets them finish the open work.
 void check_restored(const backup_source& source, const std::vector<std::string>& names, std::uint64_t seed,
                     bank_stats& sum) {
-  std::vector<node_info> members;
-  for (std::uint64_t number = 1; number <= 1 + seed % 4; ++number)
-    members.push_back(
-      {raft_id{number}, {"127.0.0.1", static_cast<std::uint16_t>(7000 + number)}, "n" + std::to_string(number)});
+  auto members = restored_members(1 + seed % 4);
   std::vector<wal_factory> logs;
   for (const auto& member : members) {
     auto report = must(restore_offline(logs.emplace_back(memory_wal()), {source, member.id, members}));

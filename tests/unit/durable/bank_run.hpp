@@ -28,4 +28,8 @@ void run_orders(std::uint64_t seed, bank_stats& sum);
 /// Many workflows at few actors under the same faults. Each caller, retry and asker must get its own result.
 void run_races(std::uint64_t seed, bank_stats& sum);
 
+/// Writes and queries under the same faults, while releases add and drop indexes, and then a restore. Each result must match
+/// a plain model.
+void run_indexes(std::uint64_t seed, bank_stats& sum);
+
 } // namespace durable_test

@@ -204,6 +204,23 @@ CAF_TEST(the races find a mixed up or missing result) {
                  "a key lasts as long as its workflow and then for its retention");
 }
 
+CAF_TEST(the model finds bugs in indexes and queries) {
+  for (const auto* bug :
+       {"stale-index-entries", "backfill-ends-early", "undeclared-index-not-maintained", "read-not-rechecked"})
+    CAF_CHECK_NOT_EQUAL(first_complaint(bug, 60, durable_test::run_indexes), "");
+}
+
+CAF_TEST(tests find actors that an index or a query misses) {
+  check_found_by("outdated-run-commits", "durable_index_builder", "a run that began before the index runs again");
+  check_found_by("backfill-overtakes-runs", "durable_index_builder",
+                 "a backfill begins after the runs that had finished without the index");
+  check_found_by("fenced-index-state-dropped", "durable_index_builder",
+                 "the source of a split keeps the state of the keys behind its fence");
+  check_found_by("merge-trusts-ready-half", "durable_index_builder",
+                 "a merge with keys that lack the index builds it for them");
+  check_found_by("query-omits-split-range", "durable_index_builder", "a query with a stale map covers each key once");
+}
+
 /// It also shows that the copies are sound without a bug.
 CAF_TEST(the fence protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");

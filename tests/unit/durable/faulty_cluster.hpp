@@ -2,8 +2,12 @@
 #pragma once
 
 #include <array>
+#include <fstream>
 #include <random>
 
+#include "actors/caf/copy_messages.hpp"
+#include "actors/common/entry_line.hpp"
+#include "kommander/backup.hpp"
 #include "tests/unit/durable/bank_run.hpp"
 #include "tests/unit/durable/inspected_cluster.hpp"
 
@@ -12,6 +16,14 @@ namespace durable_test {
 inline void expect(bool condition, const std::string& otherwise) {
   if (!condition)
     throw testing::cluster_failure{otherwise};
+}
+
+inline std::vector<node_info> restored_members(std::uint64_t count) {
+  std::vector<node_info> members;
+  for (std::uint64_t number = 1; number <= count; ++number)
+    members.push_back(
+      {raft_id{number}, {"127.0.0.1", static_cast<std::uint16_t>(7000 + number)}, "n" + std::to_string(number)});
+  return members;
 }
 
 class faulty_cluster : public inspected_cluster {
@@ -139,6 +151,37 @@ public:
   void await_leaders() {
     for (const auto& each : owners())
       leader_of(each.id);
+  }
+
+  // The steps of a backup.
+  copy_source source_of(partition_id partition) {
+    return caf::actor_cast<copy_source>(node(leader_of(partition)));
+  }
+
+  log_index copy_state_of(partition_id partition, const std::string& directory) {
+    auto source = source_of(partition);
+    std::ofstream file{state_file_of(directory, partition), std::ios::binary};
+    state_part part;
+    for (std::uint64_t offset = 0; !part.last; offset += part.data.size()) {
+      part = must(checked(await(ask<state_part>(source, copy_state{partition, 1, offset, std::size_t{1} << 20}))));
+      file << part.data.view();
+    }
+    caf::anon_send(source, end_copy{partition, 1});
+    return part.index;
+  }
+
+  void copy_log_of(partition_id partition, log_index next, std::uint64_t until, const std::string& directory) {
+    auto source = source_of(partition);
+    std::ofstream file{log_file_of(directory, partition), std::ios::binary};
+    for (auto goes_on = true; goes_on;) {
+      auto part =
+        must(checked(await(ask<log_part>(source, copy_log{partition, 2, next, std::size_t{1} << 20, false}))));
+      goes_on = !part.entries.empty();
+      for (const auto& each : part.entries)
+        if (goes_on = goes_on && each.time.milliseconds() <= until; goes_on)
+          file << to_line(each), next = each.index + 1;
+    }
+    caf::anon_send(source, end_copy{partition, 2});
   }
 
   void count_changes() {

@@ -122,6 +122,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   /// Work as the real store would do it: point reads and seeks, and written records including index keys.
   mutable std::size_t reads = 0;
   std::size_t records = 0;
+  mutable std::size_t visited_rows = 0; ///< By scans.
   mutable std::set<row_kind> kinds_read;
   mutable std::set<std::string, std::less<>> read_by_entry;
 
@@ -145,6 +146,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
     kinds_read.insert(kind_of(first));
     for (auto next = all.lower_bound(first); next != all.end(); ++next) {
       auto is_in_range = next->first.starts_with(names.prefix) && (names.end.empty() || next->first < names.end);
+      visited_rows += is_in_range ? 1 : 0;
       if (!is_in_range || !visit(next->second))
         break;
     }
@@ -184,7 +186,8 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   }
 
   static bool is_shared(std::string_view name) {
-    return kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts || is_staging_row(name);
+    return kind_of(name) == row_kind::last_batch || kind_of(name) == row_kind::receipts
+           || kind_of(name) == row_kind::index_state || is_staging_row(name);
   }
 
   void put_blind(row next, std::uint8_t queue, std::optional<row_storage::replaced_row> before) override {

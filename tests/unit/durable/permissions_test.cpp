@@ -64,6 +64,8 @@ struct vault {
 };
 KOMMANDER_FIELDS(vault, sum, next_sum)
 KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce, await_add)
+KOMMANDER_INDEX(vault, by_sum, sum)
+KOMMANDER_INDEX(vault, by_secret_sum, sum)
 
 void vault::on(const bounce&, context& here) {
   if (here.sender())
@@ -102,7 +104,8 @@ struct guarded_vaults {
     config.client_port = test::next_port();
     config.data_dir = disk / "data";
     config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
-    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek, await_add>()).value();
+    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek, await_add>().offer(by_sum))
+             .value();
     audit = audit_trail_of(&system, bank->node().id());
     CAF_REQUIRE(call(bank->actor<vault>("ann"), add{}).ok());
   }
@@ -280,6 +283,29 @@ CAF_TEST(a limited credential reaches and lists only its actors and their proble
   CAF_CHECK(is_denied(call(eu.inspector(), delete_problem{all[0].id}), "administer"));
   CAF_CHECK(is_denied(call(eu.inspector(), retry_problem{all[0].id}), "administer"));
   CAF_CHECK(call(client_of("administer").inspector(), delete_problem{all[0].id}).ok());
+}
+
+CAF_TEST(a query must be offered and finds only the actors of its credential) {
+  for (const auto* name : {"us/cy", "eu/al", "anna", "eu/bo"})
+    CAF_CHECK(call(bank->actor<vault>(name), add{}).ok());
+  auto eu = client_of("eu"), reader = client_of("read");
+  CAF_CHECK_EQUAL(reader.find(by_sum(1), peek{}).get().value().actors.size(), 5U);
+  CAF_CHECK(is_denied(reader.find(by_secret_sum(1)).get(), "does not offer it"));
+  CAF_CHECK(is_denied(reader.find(by_sum(1), audit_sum{}).get(), "does not offer it"));
+  CAF_CHECK_EQUAL(client_of("support").count(by_secret_sum()).get().value(), 5U);
+  CAF_CHECK_EQUAL(eu.count(by_sum(1)).get().value(), 3U);
+  auto page = eu.find(by_sum(1), {.limit = 2, .reverse = true}).get().value();
+  CAF_CHECK((page.names == std::vector<std::string>{"eu/bo", "eu/al"}));
+  page = eu.find(by_sum(1), {.limit = 1, .reverse = true, .after = page.next.value()}).get().value();
+  CAF_CHECK(page.names == std::vector<std::string>{"ann"} && !page.next);
+  CAF_CHECK_EQUAL(call(eu.inspector(), show_states{"vault", {"ann", "eu/al"}}).value().actors.size(), 2U);
+  CAF_CHECK(is_denied(call(eu.inspector(), show_states{"vault", {"ann", "anna"}}), "anna"));
+  CAF_CHECK(is_denied(call(reader.inspector(), show_states{"vault", {"ann"}}), "inspect"));
+  CAF_CHECK(is_denied(call(eu.inspector(), check_indexes{}), "all actors"));
+  durable::actor_request guess{.message = detail::pack(peek{}),
+                               .found_by = durable::index_entry_id{"by_secret_sum", ""}};
+  auto probe = task_for_ann(durable::request_batch{.actor = ann, .requests = {guess}});
+  CAF_CHECK(is_denied(call(port_for("read"), probe), "the index by_secret_sum"));
 }
 
 CAF_TEST(calling an actor does not allow inspecting it) {

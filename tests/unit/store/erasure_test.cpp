@@ -129,6 +129,7 @@ struct customer {
 };
 KOMMANDER_FIELDS(customer, address, notes, card)
 KOMMANDER_DURABLE(customer, enroll, forget, refer, apply_for_card)
+KOMMANDER_INDEX(customer, by_address, address) // puts the marker into the names of rows
 
 void customer::on(const refer& x, context& here) {
   if (here.sender())

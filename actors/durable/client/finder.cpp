@@ -1,0 +1,194 @@
+#include "actors/durable/client/finder.hpp"
+
+#include <future>
+
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/log.hpp"
+#include "actors/durable/schema/index_fields.hpp"
+#include "kommander/text_encoding.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+constexpr std::size_t cursor_checksum_bytes = 4;
+
+/// The bounds of the range are left out, so that a caller may move them between pages, as `until(now)` does.
+std::string cursor_checksum(const detail::query_plan& plan, std::string_view position) {
+  auto content = std::tuple{plan.type, plan.range->index->name, plan.range->equal, plan.reverse, std::string{position}};
+  return encode_number(hash64(encode(content).view())).substr(0, cursor_checksum_bytes);
+}
+
+failure_or<std::string> parse_cursor(const detail::query_plan& plan) {
+  auto content = plan.after.size() <= 2 * row_name_bytes_max ? from_hex(plan.after) : std::nullopt;
+  if (content && content->size() > cursor_checksum_bytes) {
+    auto position = content->substr(cursor_checksum_bytes);
+    if (content->starts_with(cursor_checksum(plan, position)))
+      return position;
+  }
+  return invalid_argument(
+    fmt::format("the cursor \"{}{}\" is not from this query: pass the `next` of the previous page, "
+                "with the same index, leading values and direction",
+                plan.after.substr(0, 60), plan.after.size() > 60 ? "..." : ""));
+}
+
+std::optional<failure> check_range(const detail::query_plan& plan) {
+  const auto& range = *plan.range;
+  if (!range.error.empty())
+    return invalid_argument(fmt::format("in the query of {}.{}, {}", plan.type, range.index->name, range.error));
+  if (plan.limit == 0 || plan.limit > inspection_page_max)
+    return invalid_argument(fmt::format("the limit is {}, but a page has 1 to {} entries: for more, ask again with "
+                                        "`next` as `after`",
+                                        plan.limit, inspection_page_max));
+  auto size = range.equal.size() + std::max(range.from.value_or("").size(), range.until.value_or("").size());
+  if (size > index_value_bytes_max)
+    return invalid_argument(fmt::format("the values of the query have {} bytes, but an index entry has at most {}: "
+                                        "shorten them",
+                                        size, index_value_bytes_max));
+  return std::nullopt;
+}
+
+failure_or<index_query> make_index_query(const detail::query_plan& plan) try {
+  if (auto error = check_range(plan))
+    return *error;
+  const auto& range = *plan.range;
+  index_query request{.type = plan.type,
+                      .index = range.index->name,
+                      .digest = digest_of(resolve_fields(*range.index)),
+                      .first = range.equal + range.from.value_or(""),
+                      .end = range.until ? range.equal + *range.until : end_of_prefix(range.equal),
+                      .reverse = plan.reverse && !plan.only_counts,
+                      .limit = plan.limit,
+                      .only_counts = plan.only_counts};
+  if (plan.after.empty())
+    return request;
+  auto last = parse_cursor(plan);
+  if (!last)
+    return last.error();
+  if (!plan.reverse)
+    request.first = std::max(request.first, *last + '\0');
+  else if (request.end.empty() || *last < request.end)
+    request.end = *std::move(last);
+  return request;
+} catch (const failure& error) {
+  return error;
+}
+
+/// One query. Its steps follow each other, so it needs no lock.
+class running_query : public std::enable_shared_from_this<running_query> {
+public:
+  running_query(query_route through, detail::query_plan plan, detail::query_callback on_done)
+    : through_{std::move(through)},
+      plan_{std::move(plan)},
+      on_done_{std::move(on_done)} {}
+
+  /// CAF drops the messages of a terminated actor, and with them the callbacks that own this object.
+  ~running_query() {
+    finish(failure{status::stopping, "the node or client has ended during the query"});
+  }
+
+  void start() {
+    if (auto allowed = cafx::may_send("a query"); !allowed)
+      return finish(allowed.error());
+    if (plan_.range)
+      return search();
+    if (plan_.names.size() > inspection_page_max)
+      return finish(invalid_argument(fmt::format("read_all has {} names, but the maximum is {}: divide them",
+                                                 plan_.names.size(), inspection_page_max)));
+    rows_.names = std::move(plan_.names);
+    read({});
+  }
+
+private:
+  void search() {
+    auto request = make_index_query(plan_);
+    if (!request)
+      return finish(request.error());
+    through_.search(*std::move(request),
+                    [self = shared_from_this()](const failure_or<index_response>& found) { self->on_found(found); });
+  }
+
+  void on_found(const failure_or<index_response>& found) {
+    if (!found)
+      return finish(found.error());
+    const auto& positions = found->positions;
+    rows_.count = found->count;
+    for (const auto& each : positions)
+      rows_.names.emplace_back(actor_at(each));
+    if (found->has_more && !positions.empty())
+      rows_.next = to_hex(cursor_checksum(plan_, positions.back()) + positions.back());
+    if (plan_.read)
+      read(positions);
+    else
+      finish(std::move(rows_));
+  }
+
+  /// `positions` is empty if the names are not from an index.
+  void read(const std::vector<std::string>& positions) {
+    std::vector<std::pair<durable_id, actor_request>> requests;
+    for (std::size_t i = 0; i < rows_.names.size(); ++i) {
+      actor_request request{*plan_.read};
+      if (!positions.empty())
+        request.found_by = index_entry_id{plan_.range->index->name, positions[i]};
+      requests.emplace_back(durable_id{plan_.type, rows_.names[i]}, std::move(request));
+    }
+    send_together(
+      through_.batcher, std::move(requests), plan_.schema,
+      [self = shared_from_this()](std::vector<failure_or<bytes>> results) { self->on_read(std::move(results)); });
+  }
+
+  void on_read(std::vector<failure_or<bytes>> results) {
+    auto names = std::exchange(rows_.names, {});
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      auto code = results[i] ? status::success : results[i].error().code;
+      // These concern the caller, and would be the same for every actor of an index.
+      if (plan_.range && (code == status::unauthorized || code == status::schema_conflict))
+        return finish(results[i].error());
+      if (plan_.range && code == status::not_found)
+        continue;
+      rows_.names.push_back(std::move(names[i]));
+      rows_.results.push_back(std::move(results[i]));
+    }
+    finish(std::move(rows_));
+  }
+
+  /// An exception would end the actor that runs the callback, and that may be the client's only batcher.
+  void finish(failure_or<detail::query_rows> result) noexcept {
+    auto on_done = std::exchange(on_done_, nullptr);
+    try {
+      if (on_done)
+        on_done(std::move(result));
+    } catch (const std::exception& error) {
+      component_logger("durable")->error("the callback of a query has thrown: {}", error.what());
+    } catch (...) {
+      component_logger("durable")->error("the callback of a query has thrown an exception of an unknown type");
+    }
+  }
+
+  query_route through_;
+  detail::query_plan plan_;
+  detail::query_callback on_done_;
+  detail::query_rows rows_;
+};
+
+} // namespace
+
+void run_query(const query_route& through, detail::query_plan plan, detail::query_callback on_done) {
+  std::make_shared<running_query>(through, std::move(plan), std::move(on_done))->start();
+}
+
+} // namespace kommander::durable
+
+namespace kommander {
+
+failure_or<detail::query_rows> detail::await_query(const query_starter& start) {
+  if (auto allowed = cafx::may_block("durable_query::get", "then"); !allowed)
+    return allowed.error();
+  auto promised = std::make_shared<std::promise<failure_or<query_rows>>>();
+  auto result = promised->get_future();
+  start([promised](failure_or<query_rows> found) { promised->set_value(std::move(found)); });
+  return result.get();
+}
+
+} // namespace kommander

@@ -1,0 +1,207 @@
+#include "actors/durable/index/index_builder.hpp"
+
+#include <algorithm>
+
+namespace kommander::durable {
+
+namespace {
+
+/// Backfill runs count as accepted work, so a page leaves requests half of their window.
+constexpr std::size_t backfill_actors_max = 256;
+constexpr std::size_t backfill_bytes_max = std::size_t{8} << 20;
+
+constexpr std::size_t garbage_entries_max = 1024;
+
+/// How long progress waits for a commit batch, and how long a failed step waits for its retry.
+constexpr millis progress_delay{1000}, index_retry_delay{1000};
+
+struct name_page {
+  std::vector<std::string> names;
+  std::optional<std::string> next; ///< Unset at the end.
+};
+
+name_page list_records(const host_context& context, const std::string& type, const std::string& first) {
+  name_page page;
+  std::size_t size = 0;
+  auto collect = [&](const row& each) {
+    if (page.names.size() == backfill_actors_max || size >= backfill_bytes_max) {
+      page.next = each.name;
+      return false;
+    }
+    page.names.push_back(each.name);
+    size += each.value.size();
+    return true;
+  };
+  if (auto rest = context.list({static_cast<char>(row_kind::record) + type + '\0', first}, collect))
+    page.next = std::move(rest);
+  return page;
+}
+
+/// Seeks past the entries of each active index.
+name_page list_garbage(const host_context& context, const index_catalog& active, const std::string& first) {
+  name_page page;
+  auto collect = [&](const row& each) {
+    for (const auto& index : active.indexes)
+      if (auto prefix = prefix_of(index); each.name.starts_with(prefix))
+        page.next = end_of_prefix(std::move(prefix));
+    if (!page.next && page.names.size() == garbage_entries_max)
+      page.next = each.name;
+    if (!page.next)
+      page.names.push_back(each.name);
+    return !page.next;
+  };
+  if (auto rest = context.list({std::string(1, static_cast<char>(row_kind::index_entry)), first}, collect))
+    page.next = std::move(rest);
+  return page;
+}
+
+} // namespace
+
+// -- the state row ----------------------------------------------------------------------------------------------------
+
+void index_builder::inherit(const row& stored) {
+  inherited_.push_back(parse_index_state(stored));
+}
+
+bool index_builder::start() {
+  const auto keys = io_.context->keys;
+  auto rows = std::exchange(inherited_, {});
+  state_ = combine(rows, keys);
+  active_ = std::make_shared<index_catalog>(state_.catalog);
+  if (rows.empty())
+    return false;
+  garbage_cursor_.emplace();
+  if (rows.size() == 1 && rows.front().id.key_hash == keys.first && rows.front().keys == keys) {
+    row_ = rows.front().id;
+    return false;
+  }
+  write_state({}); // first, so that no key is ever without a row
+  for (auto& old : rows) {
+    if (old.keys.last <= keys.last || old.keys.first > old.keys.last) {
+      cleanup_.add(shared_change{old.id, std::nullopt}, {});
+    } else if (old.keys.first <= keys.last) { // a split has fenced the upper keys, and may not have copied the row yet
+      old.state.first_hash = keys.last + 1;
+      cleanup_.add(shared_change{old.id, encode(old.state), old.keys.last}, {});
+    }
+  }
+  return true;
+}
+
+void index_builder::write_state(millis delay) {
+  const auto& context = *io_.context;
+  if (row_.name.empty())
+    row_ = {context.keys.first, static_cast<char>(row_kind::index_state) + encode_number(context.random())};
+  cleanup_.add(shared_change{row_, encode(state_), context.keys.last}, delay);
+}
+
+void index_builder::poll() {
+  if (is_busy_)
+    return;
+  const auto& gate = *io_.context->app->release;
+  if (gate.index_version() > state_.catalog.version)
+    adopt(gate.indexes());
+  else if (auto index = choose_backfill())
+    start_page(*index);
+  else if (garbage_cursor_ && io_.is_due(garbage_retry_at_))
+    remove_garbage();
+}
+
+void index_builder::adopt(index_catalog_ptr latest) {
+  is_busy_ = true;
+  std::erase_if(state_.backfills, [&](const auto& each) { return latest->find(each.first) == nullptr; });
+  for (const auto& index : latest->indexes)
+    if (state_.catalog.find(index.id) == nullptr)
+      state_.backfills.emplace(index.id, "");
+  state_.catalog = *latest;
+  retry_at_.clear();
+  io_.context->counters->clear_blocked_indexes(io_.context->partition);
+  write_state({});
+  // No entry may precede the row, or a leader that has not heard of the index would let that entry go stale.
+  cleanup_.after_commit({}, [this, latest] {
+    active_ = latest;
+    garbage_cursor_.emplace();
+    // A backfill must see the actors of all earlier runs, and a dropped index must get no further entry.
+    cleanup_.after_commit({}, [this] { is_busy_ = false; });
+  });
+}
+
+// -- backfills --------------------------------------------------------------------------------------------------------
+
+/// The oldest index goes first, unless it waits for a retry.
+std::optional<std::uint64_t> index_builder::choose_backfill() {
+  for (const auto& [index, next] : state_.backfills)
+    if (auto retry = retry_at_.find(index); retry == retry_at_.end() || io_.is_due(retry->second))
+      return index;
+  return std::nullopt;
+}
+
+void index_builder::start_page(std::uint64_t index) {
+  is_busy_ = true;
+  page_ = {index};
+  auto list = [type = active_->find(index)->type, first = state_.backfills.at(index)](const host_context& context) {
+    return list_records(context, type, first);
+  };
+  io_.submit(job_kind::internal, list, [this](failure_or<name_page>& found) {
+    if (!found) {
+      page_.error = row_error{{}, found.error().message};
+      return finish_page();
+    }
+    page_.next = std::move(found->next);
+    page_.pending = found->names.size();
+    if (found->names.empty())
+      return finish_page();
+    for (const auto& name : found->names)
+      enqueue_(parse_name(name).value().actor, page_.index);
+  });
+}
+
+void index_builder::on_backfilled(const durable_id& actor, const actor_response& result) {
+  require_invariant(page_.pending > 0, "each backfill ends once");
+  if (result.code != status::success && !page_.error)
+    page_.error = row_error{actor, std::string{result.payload.view()}};
+  if (--page_.pending == 0)
+    finish_page();
+}
+
+void index_builder::finish_page() {
+  is_busy_ = false;
+  const auto& context = *io_.context;
+  context.counters->set_blocked_index(context.partition, active_->find(page_.index)->full_name(), page_.error);
+  if (page_.error) {
+    retry_at_[page_.index] = io_.now() + index_retry_delay;
+    return;
+  }
+  retry_at_.erase(page_.index);
+  if (page_.next) {
+    state_.backfills[page_.index] = *page_.next;
+    write_state(progress_delay);
+  } else {
+    state_.backfills.erase(page_.index);
+    write_state({});
+  }
+}
+
+// -- dropped indexes --------------------------------------------------------------------------------------------------
+
+/// No run writes these rows, so their removal need not take its turn at their actors.
+void index_builder::remove_garbage() {
+  is_busy_ = true;
+  auto list = [active = active_, first = *garbage_cursor_](const host_context& context) {
+    return list_garbage(context, *active, first);
+  };
+  io_.submit(job_kind::internal, list, [this](failure_or<name_page>& found) {
+    if (found)
+      garbage_cursor_ = std::move(found->next);
+    else
+      garbage_retry_at_ = io_.now() + index_retry_delay;
+    if (!found || found->names.empty()) {
+      is_busy_ = false;
+      return;
+    }
+    for (auto& name : found->names)
+      cleanup_.add(cleanup_change{{std::move(name)}}, {});
+    cleanup_.after_commit({}, [this] { is_busy_ = false; });
+  });
+}
+
+} // namespace kommander::durable

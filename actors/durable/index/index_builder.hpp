@@ -1,0 +1,66 @@
+/// The part of a processor that adopts new definitions, backfills them, and removes the entries of dropped indexes
+/// (README.md). It takes one step at a time, so each step sees the definitions that were active when it began.
+#pragma once
+
+#include "actors/durable/index/index_state.hpp"
+#include "actors/durable/storage/cleanup.hpp"
+
+namespace kommander::durable {
+
+class index_builder {
+public:
+  /// Queues the backfill of an index at an actor, which must end in `on_backfilled`.
+  using enqueue_function = std::function<void(const durable_id& actor, std::uint64_t index)>;
+
+  index_builder(host_io& io, cleanup_queue& cleanup, enqueue_function enqueue)
+    : io_{io},
+      cleanup_{cleanup},
+      enqueue_{std::move(enqueue)} {}
+
+  /// Takes a row that an earlier processor has left.
+  void inherit(const row& stored);
+
+  /// Replaces the inherited rows by a single one. Returns true if that needs a commit, which must precede the first run.
+  bool start();
+
+  /// Returns the indexes that runs must maintain. A run that began with other ones must not commit.
+  [[nodiscard]] const index_catalog_ptr& active() const noexcept {
+    return active_;
+  }
+
+  /// Starts the next step, if one is due.
+  void poll();
+
+  void on_backfilled(const durable_id& actor, const actor_response& result);
+
+private:
+  /// The actors whose backfill is under way.
+  struct backfill_page {
+    std::uint64_t index = 0;
+    std::optional<std::string> next = {}; ///< Name of the first record after them. Unset if there is none.
+    std::size_t pending = 0;
+    std::optional<row_error> error = {};
+  };
+
+  void write_state(millis delay);
+  void adopt(index_catalog_ptr latest);
+  [[nodiscard]] std::optional<std::uint64_t> choose_backfill();
+  void start_page(std::uint64_t index);
+  void finish_page();
+  void remove_garbage();
+
+  host_io& io_;
+  cleanup_queue& cleanup_;
+  enqueue_function enqueue_;
+  std::vector<stored_index_state> inherited_;
+  shared_row_id row_; ///< Has no name until there is a state to write.
+  index_state state_; ///< Including the changes that wait for their commit.
+  index_catalog_ptr active_ = std::make_shared<index_catalog>();
+  bool is_busy_ = false;
+  backfill_page page_;
+  std::map<std::uint64_t, millis> retry_at_;  ///< For the indexes whose last page has failed.
+  std::optional<std::string> garbage_cursor_; ///< Unset if all entries belong to active indexes.
+  millis garbage_retry_at_ = {};
+};
+
+} // namespace kommander::durable

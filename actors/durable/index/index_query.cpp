@@ -1,0 +1,111 @@
+#include "actors/durable/index/index_query.hpp"
+
+#include <algorithm>
+
+#include <spdlog/fmt/fmt.h>
+
+#include "kommander/detail/page_merger.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// The first two errors pass by themselves after a node's start, so they have a status that the inspector retries.
+failure_or<std::string> prefix_if_ready(const index_query& request, const index_state& state) {
+  auto name = (request.type + '.' + request.index).substr(0, durable_name_bytes_max);
+  const auto* index = state.catalog.find(request.type, request.index);
+  if (index == nullptr)
+    return failure{status::no_worker,
+                   fmt::format("the cluster has no index {}: start a node whose release declares it, "
+                               "and check that no other release retires it",
+                               name)};
+  if (state.backfills.contains(index->id))
+    return failure{
+      status::no_worker,
+      fmt::format("the index {} is still being built: retry later. To see its progress: kommanderctl actor "
+                  "indexes",
+                  name)};
+  if (index->digest != request.digest)
+    return failure{
+      status::schema_conflict,
+      fmt::format("the cluster's index {} has other fields than the caller's: use the same KOMMANDER_INDEX "
+                  "as the nodes",
+                  name)};
+  return prefix_of(*index);
+}
+
+} // namespace
+
+failure_or<index_response> serve_index_query(const index_query& request, hash_range served,
+                                             const partition_rows& rows) {
+  const hash_range keys{request.first_hash, std::min(request.last_hash, served.last)};
+  auto prefix = prefix_if_ready(request, read_index_state(rows, served, keys));
+  if (!prefix)
+    return prefix.error();
+  const caller reader{.name = {}, .address = {}, .actors = request.actors};
+  const auto limit =
+    request.only_counts ? counted_entries_max : std::clamp<std::size_t>(request.limit, 1, inspection_page_max);
+  index_response found{keys.last};
+  std::size_t hidden = 0;
+  auto collect = [&](const row& each) {
+    auto position = std::string_view{each.name}.substr(prefix->size());
+    if (!request.actors.empty() && !reader.may_use_actor(request.type, actor_at(position)))
+      return ++hidden <= hidden_entries_max;
+    found.has_more = found.count == limit;
+    if (found.has_more)
+      return false;
+    if (request.only_counts)
+      found.positions.clear();
+    found.positions.emplace_back(position);
+    ++found.count;
+    return true;
+  };
+  name_range names{*prefix, *prefix + request.first, request.end.empty() ? "" : *prefix + request.end, request.reverse};
+  while (auto rest = rows.list(names, keys, collect))
+    (request.reverse ? names.end : names.first) = *std::move(rest);
+  if (hidden > hidden_entries_max)
+    return invalid_argument(fmt::format("the query has met more than {} entries of actors that the credential may not "
+                                        "use: narrow its condition, for example by a leading field with the tenant",
+                                        hidden_entries_max));
+  return found;
+}
+
+index_merger::index_merger(index_query request, const partition_map& map) {
+  for (auto keys : detail::partition_ranges(map)) {
+    request.first_hash = keys.first;
+    request.last_hash = keys.last;
+    waiting_.push_back(request);
+  }
+}
+
+std::optional<index_query> index_merger::next_query() {
+  if (waiting_.empty())
+    return std::nullopt;
+  auto next = std::move(waiting_.front());
+  waiting_.pop_front();
+  return next;
+}
+
+void index_merger::merge(const index_query& sent, index_response found) {
+  if (found.last_hash < sent.last_hash)
+    waiting_.emplace_back(sent).first_hash = found.last_hash + 1;
+  if (sent.only_counts) {
+    result_.count += found.count;
+    if (!found.has_more || found.positions.empty())
+      return;
+    auto& rest = waiting_.emplace_back(sent);
+    rest.first = found.positions.back() + '\0';
+    rest.last_hash = found.last_hash;
+    return;
+  }
+  auto& page = result_.positions;
+  std::ranges::move(found.positions, std::back_inserter(page));
+  if (sent.reverse)
+    std::ranges::sort(page, std::greater{});
+  else
+    std::ranges::sort(page);
+  result_.has_more = result_.has_more || found.has_more || page.size() > sent.limit;
+  page.resize(std::min<std::size_t>(page.size(), sent.limit));
+}
+
+} // namespace kommander::durable
