@@ -30,7 +30,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
 
 constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 26;
+constexpr std::size_t public_headers_max = 27;
 
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");
@@ -63,6 +63,7 @@ bool may_include(const std::string& from, const std::string& to) {
     {"service", {"node"}},
     {"durable", {"store", "node"}},
     {"offline", {"raft", "replicated", "coordinator", "node", "store"}},
+    {"export", {"replicated", "node", "store", "durable", "offline"}},
   };
   if (from == "tests" || to == from || to == "include")
     return true;

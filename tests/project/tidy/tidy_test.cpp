@@ -318,9 +318,9 @@ CAF_TEST(a marker of unfinished work is found) {
 
 CAF_TEST(too many public headers and a header without a comment are found) {
   source_tree tree;
-  for (int i = 0; i < 27; ++i)
+  for (int i = 0; i < 28; ++i)
     tree["include/kommander/" + std::to_string(i) + ".hpp"] = "/// Something.\n";
-  expect_one(check_headers(tree), "27 headers");
+  expect_one(check_headers(tree), "28 headers");
   expect_one(check_headers({{"wal/a.hpp", "#pragma once\n"}}), "wal/a.hpp");
 }
 

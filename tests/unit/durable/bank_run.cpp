@@ -6,6 +6,7 @@
 #include "actors/caf/copy_messages.hpp"
 #include "actors/common/entry_line.hpp"
 #include "kommander/backup.hpp"
+#include "kommander/export.hpp"
 #include "tests/support/linearizability/checker.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/durable/bank_actors.hpp"
@@ -399,6 +400,53 @@ private:
   std::vector<std::uint64_t> step_times_; ///< Of the archived steps of splits, merges and moves.
 };
 
+/// Adds up the money in an export: balances, holds, and messages that no handler has applied.
+class money_counter final : public export_sink {
+public:
+  failure_or<done> begin(const std::vector<export_table>& tables) override {
+    tables_ = tables;
+    return done{};
+  }
+
+  failure_or<done> add_row(std::size_t position, std::span<const export_value> values) override {
+    const auto& [name, columns] = tables_.at(position);
+    auto at = [&, &all = columns](const char* column) {
+      return values[static_cast<std::size_t>(std::ranges::find(all, column, &export_column::name) - all.begin())];
+    };
+    if (name == "account") {
+      cents += number_in(at("own"), "balance") - opening_balance; // an account without a state has that much too
+    } else if (name == "account_holds") {
+      cents += std::get<std::int64_t>(at("value"));
+    } else if (name == "kommander_messages") {
+      cents += number_in(at("content"), "cents");
+      ++messages;
+      bounces += at("outcome") == export_value{std::string{"rejected"}} ? 1 : 0;
+    }
+    return done{};
+  }
+
+  std::int64_t cents = 0;
+  std::uint64_t messages = 0;
+  std::uint64_t bounces = 0;
+
+private:
+  static std::int64_t number_in(const export_value& object, const std::string& field) {
+    const auto& text = std::get<export_json>(object).text;
+    return std::stoll(text.substr(text.find(':', text.find('"' + field + '"')) + 1));
+  }
+
+  std::vector<export_table> tables_;
+};
+
+void check_export(const backup_source& source, bank_stats& sum) {
+  test::temporary_directory scratch{true};
+  money_counter found;
+  must(export_actors({source, scratch.path()}, found));
+  expect(found.cents == 0, "the money in the export is off by " + std::to_string(found.cents));
+  sum["exported messages"] += found.messages;
+  sum["exported bounces"] += found.bounces;
+}
+
 /// Restores one to four nodes, and lets them finish the open work.
 void check_restored(const backup_source& source, const std::vector<std::string>& names, std::uint64_t seed,
                     bank_stats& sum) {
@@ -450,6 +498,7 @@ void run_bank_backup(std::uint64_t seed, bank_stats& sum) {
     names = old.names;
   }
   bank::check_restored({directory.path()}, names, seed, sum);
+  bank::check_export({directory.path()}, sum);
 }
 
 void run_bank_archive(std::uint64_t seed, bank_stats& sum) {
@@ -461,8 +510,10 @@ void run_bank_archive(std::uint64_t seed, bank_stats& sum) {
     times = old.archive(directory.path());
     names = old.names;
   }
-  for (auto time : times)
+  for (auto time : times) {
     bank::check_restored({directory.path(), time}, names, seed + time % 1000, sum);
+    bank::check_export({directory.path(), time}, sum);
+  }
 }
 
 } // namespace durable_test

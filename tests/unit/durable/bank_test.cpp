@@ -25,7 +25,7 @@ CAF_TEST(suspensions and erasures under faults break no promise) {
 }
 
 CAF_TEST(a backup under load with skewed clocks has all the money) {
-  CAF_CHECK(run_seeds(run_bank_backup, 15, {{"orders in backups", 300}}));
+  CAF_CHECK(run_seeds(run_bank_backup, 15, {{"orders in backups", 300}, {"exported messages", 10}}));
 }
 
 CAF_TEST(an archive has all the money at any time through splits and merges) {
@@ -34,5 +34,6 @@ CAF_TEST(an archive has all the money at any time through splits and merges) {
                        {"merges", 5},
                        {"cuts in phase rolling_back", 2},
                        {"cuts in phase committed", 2},
-                       {"earlier cuts", 1}}));
+                       {"earlier cuts", 1},
+                       {"exported messages", 10}}));
 }
