@@ -141,6 +141,7 @@ nav:
           - examples/ctl/README.md
           - examples/ctl/store.md
           - examples/ctl/actors.md
+          - examples/ctl/export.md
       - Network and security:
           - net/security.md
           - net/tls.md

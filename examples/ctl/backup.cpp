@@ -1,5 +1,6 @@
 // Taking, checking and restoring backups. See examples/server/handbook/backup.md.
 #include "backup_copier.hpp"
+#include "backup_input.hpp"
 #include "commands.hpp"
 #include "ownership_guard.hpp"
 #include "resizing_pause_guard.hpp"
@@ -28,10 +29,6 @@ namespace {
 /// Limit on backup attempts while nodes fail, or an operator splits or merges partitions.
 constexpr int attempts_max = 3;
 
-bool is_pipe(const options& opts) {
-  return opts.directory == "-";
-}
-
 /// Standard output for binary data. `std::cout` escapes control characters.
 class binary_output : public std::streambuf {
   std::streamsize xsputn(const char* data, std::streamsize size) override {
@@ -41,29 +38,6 @@ class binary_output : public std::streambuf {
   int sync() override {
     return std::fflush(stdout);
   }
-};
-
-/// A private directory for the files that pass through a pipe.
-class scratch_directory {
-public:
-  explicit scratch_directory(const fs::path& parent) : path_{(parent / "kommander-backup-XXXXXX").string()} {
-    if (::mkdtemp(path_.data()) == nullptr)
-      throw rejection(fmt::format("cannot create a directory in {}: {}", parent.string(), std::strerror(errno)));
-  }
-
-  scratch_directory(const scratch_directory&) = delete;
-
-  ~scratch_directory() {
-    std::error_code ignored;
-    fs::remove_all(path_, ignored);
-  }
-
-  [[nodiscard]] const std::string& path() const noexcept {
-    return path_;
-  }
-
-private:
-  std::string path_;
 };
 
 fs::path temporary_directory() {
@@ -97,26 +71,6 @@ private:
   }
 
   fs::path path_;
-};
-
-/// The backup that `check` or `restore` reads.
-class backup_input {
-public:
-  backup_input(const options& opts, const fs::path& scratch_parent) : source{opts.directory, opts.until} {
-    source.progress = show_in(status_line);
-    if (!is_pipe(opts))
-      return;
-    if (::isatty(STDIN_FILENO) == 1)
-      throw wrong_usage("- reads a backup from standard input, but that is a terminal: pipe the backup into it");
-    source.directory = scratch_.emplace(scratch_parent).path();
-    source.stream = &std::cin;
-  }
-
-  progress status_line;
-  backup_source source;
-
-private:
-  std::optional<scratch_directory> scratch_;
 };
 
 backup_report take_backup(session& cluster, const options& opts, const std::string& directory, std::ostream* stream) {

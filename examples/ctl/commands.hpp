@@ -77,13 +77,14 @@ void add_credential(const options& opts);
 void list_credentials(const options& opts);
 void remove_credential(const options& opts);
 
-// Backups: backup.cpp, archive.cpp, salvage.cpp, check.cpp
+// Backups: backup.cpp, archive.cpp, salvage.cpp, check.cpp, export.cpp
 void create_backup(const options& opts);
 void follow_cluster(const options& opts);
 void salvage_cluster(const options& opts);
 void restore(const options& opts);
 void resume_cluster(const options& opts);
 void verify_backup(const options& opts);
+void export_backup(const options& opts);
 void compare_cluster(const options& opts);
 
 /// Returns the content of a file, or of standard input for "-".

@@ -648,7 +648,9 @@ private:
                               verify_backup, access_level::none);
     auto& restoration =
       add(backup, "restore", "Write one node's share of a backup into its data directory", restore, access_level::none);
-    for (auto* command : {&check_command, &restoration}) {
+    auto& export_command = add(backup, "export", "Write the durable actors of a backup to SQLite or as JSON lines",
+                               export_backup, access_level::none);
+    for (auto* command : {&check_command, &restoration, &export_command}) {
       command->add_option("DIR", out_.directory, "Directory of a backup or an archive, or - for standard input")
         ->required()
         ->check(reject_url);
@@ -658,6 +660,12 @@ private:
           "Such as '2027-01-04 11:30:00 UTC' (default: the latest time)")
         ->option_text("TIME");
     }
+    export_command.add_option("OUTPUT", out_.exported.output, "New database file, or new directory for JSON lines")
+      ->required()
+      ->check(not_empty_);
+    export_command.add_option("--format", out_.exported.format, "sqlite or jsonl (default: sqlite)")
+      ->check(CLI::IsMember({"sqlite", "jsonl"}))
+      ->option_text("FORMAT");
     restoration.add_option("--node-name", out_.node, "Name of this node")->required()->option_text("NAME");
     add_repeatable(restoration, "--initial-members", "LIST", raw_.members,
                    "All nodes of the new cluster: name@host:port,...")

@@ -39,6 +39,12 @@ struct actor_options {
   bool resumes_all = false;                      ///< True to resume a type's suspended actors along with it.
 };
 
+/// Options of `backup export`.
+struct export_options {
+  std::string output;            ///< A new file, or a new directory for JSON lines.
+  std::string format = "sqlite"; ///< "sqlite" or "jsonl".
+};
+
 /// Options of `init` and `credential`, which work on the cluster directory.
 struct directory_options {
   std::string path;
@@ -108,6 +114,7 @@ struct options {
   bool drop_results = false;
   key_options store;
   actor_options actors;
+  export_options exported;
   directory_options setup;
 
   void (*run)(const options&) = nullptr; ///< The command. Throws `command_exit` unless it succeeds.
