@@ -819,6 +819,17 @@ public:
       openapi::array({openapi_parameter("query", "after", "Where to continue; see `next`.")}));
   }
 
+  /// A client that retries after a long pause must know whether its idempotency key can have expired.
+  void add_settings_route(const application& app) {
+    auto body = json_object({{"key_retention_ms", json_number(app.key_retention.count())}});
+    add(
+      "GET", "/v1/actor-settings", access_level::monitor,
+      openapi_operation("showActorSettings", "Shows how long this node keeps idempotency keys", body, openapi::array()),
+      [text = body.text + "\n"](const route_call& route) {
+        route.reply->send(http_response{200, text});
+      });
+  }
+
   void add_repair_routes() {
     add_inspector_route(
       "resumeCluster", "POST", "/v1/actor-repairs/resume_cluster", access_level::administer,
@@ -908,6 +919,7 @@ failure_or<std::vector<http_route>> http_routes(std::shared_ptr<const applicatio
   route_list routes{std::move(target)};
   routes.add_inspection_routes();
   routes.add_state_routes();
+  routes.add_settings_route(*app);
   routes.add_repair_routes();
   routes.add_message_routes(offers);
   routes.add_query_routes(*app, offers, indexes);

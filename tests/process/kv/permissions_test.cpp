@@ -140,6 +140,7 @@ const route_rows store_rows{
 
 const route_rows durable_rows{
   {"GET /v1/actors", monitors},
+  {"GET /v1/actor-settings", monitors},
   {"GET /v1/actors/{type}", reads, trait::inspecting},
   {"GET /v1/actors/{type}/{name}", reads, trait::inspecting},
   {"GET /v1/actor-problems", reads, trait::inspecting},
