@@ -1,6 +1,6 @@
 // Commands for durable actors. They go through HTTP, because only the application can render its own types.
+#include "actor_api.hpp"
 #include "commands.hpp"
-#include "http_client.hpp"
 #include "output.hpp"
 
 #include <kommander/text_encoding.hpp>
@@ -15,117 +15,11 @@ using namespace kommander;
 
 namespace {
 
-using actor_json = nlohmann::ordered_json;
 using view_json = nlohmann::json; ///< `ordered_json` would take quadratic time for a large map.
-
-/// Formats a name or reason as one line. Strings with control characters or invalid UTF-8 stay JSON-encoded.
-std::string one_line(const actor_json& text) {
-  if (!text.is_string())
-    return escaped_json(text.dump());
-  auto plain = text.get<std::string>();
-  return value{plain}.text() == plain ? plain : escaped_json(text.dump());
-}
 
 std::string actor_label(const actor_json& actor) {
   return one_line(actor.at("type")) + " " + one_line(actor.at("name"));
 }
-
-struct write_options {
-  std::string body = {};
-  const char* advice = "It is safe to retry the command"; ///< After an unknown outcome.
-  bool allows_missing = false;                            ///< True if `not_found` counts as success.
-};
-
-/// Client for the durable actor HTTP API. Fails over from member to member.
-class actor_api_client {
-public:
-  explicit actor_api_client(const options& opts) : opts_{opts}, cluster_{opts.connection} {
-    auto view = cluster_.members();
-    if (auto machine_name = cluster_.read(get_status{}).machine_name; machine_name != "durable")
-      throw wrong_usage("this cluster has no durable actors: it serves the state machine \"" + machine_name
-                        + "\". Name a node that spawn_durable has started");
-    members_ = view.roster.members;
-    std::ranges::stable_partition(members_, [&](const member_info& x) { return x.id == view.self.id; });
-  }
-
-  /// Returns the body of a successful response. `what` prefixes the error message. A write goes to the next
-  /// member only if it has certainly had no effect.
-  std::string request(const std::string& what, const std::string& method, const std::string& path,
-                      const write_options& write = {}) {
-    auto is_write = method != "GET";
-    for (; next_ < members_.size(); node_.reset(), ++next_) {
-      if (!connect())
-        continue;
-      auto response =
-        is_write ? node_->change(method, path, write.body, opts_.store.idempotency_key) : node_->get(path);
-      if (response.ok() || response.code == "accepted" || (write.allows_missing && response.code == "not_found"))
-        return response.content;
-      if (response.code == "key_conflict") // a retry cannot help
-        check(what, {status::key_conflict, response.reason});
-      if (is_write && response.code == "result_lost") // a retry would be applied again once its key has expired
-        throw command_exit{exit_status::outcome_unknown, "the result of " + what + " is lost: " + response.reason};
-      if (response.code == "broken_promise")
-        throw command_exit{exit_status::outcome_unknown, what + " was applied, but has no result: " + response.reason};
-      if (response.code == "workflow_failed")
-        throw rejection(what + " was applied, but its workflow has failed: " + response.reason);
-      if (response.code == "not_yet")
-        throw rejection(response.reason);
-      auto problem = actor_json::parse(response.content, nullptr, false);
-      if (is_write && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
-        throw command_exit{exit_status::outcome_unknown,
-                           what + " has an unknown outcome: " + response.reason + ". " + write.advice};
-      if (response.status >= 400
-          && (response.status < 500 || response.status == 507 || response.code == "handler_failed"))
-        throw rejection(what + " was rejected: " + response.reason);
-      record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
-    }
-    throw command_exit{failure_.status, what + " is not possible at any node:" + failure_.message};
-  }
-
-  /// Calls `on_element` for each element of a paginated list, up to `--count`. Returns the number of elements.
-  template <class Json = actor_json>
-  std::uint64_t read_pages(const std::string& what, const std::string& first, const char* field,
-                           const auto& on_element) {
-    std::uint64_t count = 0;
-    for (Json path = first; path.is_string() && std::cout.good();) {
-      auto page = Json::parse(request(what, "GET", path.template get<std::string>()));
-      if (page.contains("sections"))
-        page = Json(page.at("sections").at(0));
-      for (const auto& element : page.at(field)) {
-        on_element(element);
-        if (++count == opts_.lines)
-          return count;
-      }
-      path = page.at("next");
-    }
-    return count;
-  }
-
-private:
-  bool connect() {
-    try {
-      if (!node_)
-        node_.emplace(cluster_, opts_, members_[next_]);
-    } catch (const command_exit& error) {
-      if (error.status == exit_status::wrong_usage || error.is_access_denied)
-        throw;
-      record_failure(error);
-    }
-    return node_.has_value();
-  }
-
-  void record_failure(const command_exit& error) {
-    failure_.status = std::max(failure_.status, error.status);
-    failure_.message += "\n  " + error.message;
-  }
-
-  const options& opts_;
-  session cluster_;
-  std::vector<member_info> members_; ///< The connected node comes first.
-  std::size_t next_ = 0;
-  std::optional<http_client> node_;
-  command_exit failure_{exit_status::rejected, {}};
-};
 
 /// Prints a headline, and below it the details that the item has.
 void print_item(const std::string& section, const view_json& item) {
