@@ -27,6 +27,7 @@ set(races_suites ${sanitize_suites} log net_middleman net_link net_client net_se
 # Debian packages that run.sh installs only for these suites.
 set(packages_of_alerts prometheus)
 set(packages_of_ctl_export sqlite3)
+set(packages_of_ctl_send_all sqlite3)
 set(packages_of_headers doxygen)
 set(packages_of_manual mkdocs mkdocs-material python3-markdown-it)
 set(packages_of_models spin)

@@ -142,6 +142,7 @@ nav:
           - examples/ctl/store.md
           - examples/ctl/actors.md
           - examples/ctl/export.md
+          - examples/ctl/send-all.md
       - Network and security:
           - net/security.md
           - net/tls.md

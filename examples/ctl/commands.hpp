@@ -15,7 +15,7 @@ void watch_values(const options& opts);
 void run_transaction(const options& opts);
 void run_with_lock(const options& opts);
 
-// Durable actors: actors.cpp
+// Durable actors: actors.cpp, send_all.cpp
 void show_actor_types(const options& opts);
 void list_actor_names(const options& opts);
 void show_actor_state(const options& opts);
@@ -23,6 +23,7 @@ void list_actor_problems(const options& opts);
 void retry_actor_problems(const options& opts);
 void delete_actor_problems(const options& opts);
 void run_repair(const options& opts);
+void send_to_all(const options& opts);
 
 // The state of the cluster: status.cpp, top.cpp
 void show_status(const options& opts);

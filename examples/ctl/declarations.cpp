@@ -558,6 +558,36 @@ private:
                access_level::administer)})
       command->add_option("ID", args.problems, "Ids, from: kommanderctl actor problems")->required()->check(not_empty_);
     declare_repairs(actor);
+    declare_send_all(actor);
+  }
+
+  void declare_send_all(CLI::App& actor) {
+    auto& args = out_.send_all;
+    auto& command = add(actor, "send-all", "Send a message to all actors of a type, or to those in a file", send_to_all,
+                        access_level::administer);
+    command.add_option("TYPE", out_.actors.type, "Type, from: kommanderctl actor types")->required()->check(not_empty_);
+    command.add_option("MESSAGE", args.message, "Type of the message")->required()->check(not_empty_);
+    command.add_option("JSON", out_.text, "Its fields, unless a line has its own (default: {})");
+    command.add_option("--job", args.job_file, "File that keeps the list and the progress")
+      ->required()
+      ->check(not_empty_)
+      ->option_text("FILE");
+    command
+      .add_option("--idempotency-key", out_.store.idempotency_key, "Identifies this change. Use a new one for each")
+      ->required()
+      ->check(not_empty_)
+      ->option_text("TEXT");
+    command.add_option("--from", args.input, "Names or JSON lines, or - for standard input (default: all actors)")
+      ->check(not_empty_)
+      ->option_text("FILE");
+    command.add_option("--parallel", args.parallel, "Requests in flight, 1 to 256 (default: 32)")
+      ->check(CLI::Range(1, 256))
+      ->option_text("N");
+    command
+      .add_option("--max-failures", args.failures_max, "Stop after this many failures; 0 for never (default: 100)")
+      ->option_text("N");
+    command.footer("Run the same command again to resume. A JSON line looks like this:\n"
+                   "  {\"name\": \"ann\", \"message\": {\"cents\": 500}}");
   }
 
   void declare_repairs(CLI::App& actor) {

@@ -39,6 +39,15 @@ struct actor_options {
   bool resumes_all = false;                      ///< True to resume a type's suspended actors along with it.
 };
 
+/// Options of `actor send-all`. The actor type is in `actor_options`, and the message's fields are in `options::text`.
+struct send_all_options {
+  std::string message;              ///< Type of the message.
+  std::string job_file;             ///< Holds the list of actors, and the progress.
+  std::string input;                ///< File with the actors. "-": standard input. Empty: all actors of the type.
+  std::uint32_t parallel = 32;      ///< Requests in flight.
+  std::uint64_t failures_max = 100; ///< A run stops once this many of its messages were not applied. 0: unlimited.
+};
+
 /// Options of `backup export`.
 struct export_options {
   std::string output;            ///< A new file, or a new directory for JSON lines.
@@ -114,6 +123,7 @@ struct options {
   bool drop_results = false;
   key_options store;
   actor_options actors;
+  send_all_options send_all;
   export_options exported;
   directory_options setup;
 
