@@ -23,6 +23,15 @@ CAF_TEST(each kind of row prints its results and passes its audit) {
   CAF_CHECK(rows["many"].at("peak_resident_mebibytes").get<double>() > 0);
 }
 
+CAF_TEST(the rows on indexes pass their check of all entries) {
+  auto run = test::run_bench(
+    {"--mode", "durable", "--actors", "600", "--postgres", "skip", "--row", "inserts", "pages", "backfill"});
+  CAF_REQUIRE(run.end == test::ending{});
+  CAF_CHECK(run.rows["inserts"].at("stored_actors").get<int>() > 600);
+  CAF_CHECK(run.rows["pages"].at("per_second").get<double>() > 0);
+  CAF_CHECK(run.rows["backfill"].at("stored_actors").get<int>() == 600);
+}
+
 CAF_TEST(every account is exact after kills and pauses and splits and merges at full rate) {
   auto run = test::run_bench({"--mode", "durable", "--actors", "500", "--row", "split", "faults"});
   CAF_REQUIRE(run.end == test::ending{});

@@ -143,6 +143,7 @@ void declare(CLI::App& app, bench_options& options) {
     ->check(CLI::IsMember({"beside", "skip", "only"}))
     ->capture_default_str();
   app.add_option("--actors", options.actors, "with durable: at most this many actors")->check(CLI::PositiveNumber);
+  app.add_option("--stories", options.stories)->group(""); // for the nodes of a row
   app.add_option("--history", options.history, "with durable: history entries per account");
   app.add_option("--replication-factor", options.replication_factor, "with growth: replicas of each partition");
   app.add_option("--threads", options.threads, "scheduler threads of each node; by default those of setup")

@@ -40,6 +40,7 @@ struct bench_options {
   std::string server;               ///< Path of kommander-server, with `store`. Empty: that of this build.
   bool with_etcd = true;            ///< True if `store` also measures etcd, where it is installed.
   std::size_t history = 0;          ///< With `durable`: history entries per account.
+  std::string stories;              ///< With `durable`: plain or indexed, if the nodes also host that type.
   std::string postgres = "beside";  ///< With `durable`: beside (where it is installed), skip or only.
 
   // Internal options, for nodes that the benchmark starts.

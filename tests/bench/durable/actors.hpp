@@ -89,6 +89,47 @@ inline std::string account_name(std::uint64_t number) {
   return "account" + std::to_string(number);
 }
 
+// -- stories ----------------------------------------------------------------------------------------------------------
+
+inline constexpr std::uint64_t story_tags = 1000, story_authors = 10'000;
+
+struct story_fields {
+  std::string tag;
+  std::uint64_t author = 0;
+  std::int64_t created = 0;
+  std::string title;
+};
+KOMMANDER_FIELDS(story_fields, tag, author, created, title)
+
+struct get_story {};
+KOMMANDER_FIELDS(get_story)
+
+/// Two releases of one type.
+template <bool IsIndexed>
+struct basic_story {
+  story_fields fields;
+
+  std::int64_t on(const story_fields& next) {
+    fields = next;
+    return fields.created;
+  }
+
+  story_fields on(const get_story&) const {
+    return fields;
+  }
+};
+
+using plain_story = basic_story<false>;
+KOMMANDER_FIELDS_AS(plain_story, "story", fields)
+KOMMANDER_DURABLE(plain_story, story_fields, get_story)
+
+using story = basic_story<true>;
+KOMMANDER_FIELDS_AS(story, "story", fields)
+KOMMANDER_DURABLE(story, story_fields, get_story)
+KOMMANDER_INDEX(story, stories_by_tag, fields.tag, fields.created)
+KOMMANDER_INDEX(story, stories_by_author, fields.author, fields.created)
+KOMMANDER_INDEX(story, stories_by_date, fields.created)
+
 // -- probes -----------------------------------------------------------------------------------------------------------
 
 inline constexpr std::int64_t tick_microseconds = 1'000'000;

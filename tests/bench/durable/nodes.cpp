@@ -47,8 +47,12 @@ durable_node start_accounts(caf::actor_system& system, raft_config config, const
   durable_options settings{.key_retention = 10s}; // so that keys expire within a run
   settings.keep_history<account>(options.history);
   settings.on_effect<lookup>(system.spawn(lookup_service), {.concurrency = lookup_concurrency});
-  return spawn_durable<account, crawler, probe>(system, std::move(config), settings.offer_http<account, deposit>())
-    .value();
+  settings.offer_http<account, deposit>();
+  if (options.stories == "indexed")
+    return spawn_durable<account, crawler, probe, story>(system, std::move(config), settings).value();
+  if (options.stories == "plain")
+    return spawn_durable<account, crawler, probe, plain_story>(system, std::move(config), settings).value();
+  return spawn_durable<account, crawler, probe>(system, std::move(config), settings).value();
 }
 
 } // namespace
@@ -120,6 +124,8 @@ void remote_nodes::start(std::size_t i) {
   own.http_port = i == 0 ? options_.http_port : std::uint16_t{0};
   auto arguments = node_arguments(own, static_cast<std::uint32_t>(i + 1), own.partitions.front(), true);
   arguments.push_back("--history=" + std::to_string(own.history));
+  if (!own.stories.empty())
+    arguments.push_back("--stories=" + own.stories);
   if (own.relayed)
     arguments.emplace_back("--relayed");
   processes[i] = start_copy(std::move(arguments));

@@ -164,6 +164,15 @@ postgres_result measure_postgres(const postgres_plan& plan) {
   if (plan.prefilled)
     cluster.execute("INSERT INTO accounts SELECT generate_series(1, " + std::to_string(plan.accounts)
                     + "), 0; ANALYZE accounts");
+  if (plan.has_stories)
+    cluster.execute("CREATE TABLE stories (id bigserial PRIMARY KEY, tag text COLLATE \"C\", author bigint, "
+                    "created bigserial, title text);"
+                    "INSERT INTO stories (tag, author, title) SELECT 'tag' || (random() * 999)::int, random() * 9999, "
+                    "repeat('t', 60) FROM generate_series(1, "
+                    + std::to_string(plan.accounts)
+                    + ");"
+                      "CREATE INDEX ON stories (tag, created); CREATE INDEX ON stories (author, created);"
+                      "CREATE INDEX ON stories (created); ANALYZE stories");
   // A connection is a process, so a pool can beat a connection for each caller. These trials are also the warm-up.
   postgres_result best{.version = cluster.execute("SHOW server_version"), .connections = plan.connections_max};
   const auto most = plan.connections_max;

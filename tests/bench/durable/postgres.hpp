@@ -23,6 +23,11 @@ inline constexpr auto read = "SELECT cents FROM accounts WHERE id = :a";
 inline constexpr auto update_64 = "UPDATE accounts SET cents = cents + 1 WHERE id = ANY (ARRAY("
                                   "SELECT (:a + g * 61) % 2500 * 4 + :client_id + 1 FROM generate_series(1, 64) g"
                                   ")) RETURNING cents";
+inline constexpr auto insert_story =
+  "INSERT INTO stories (tag, author, title) "
+  "VALUES ('tag' || :key::bigint % 1000, :key::bigint / 1000 % 10000, repeat('t', 60)) RETURNING created";
+inline constexpr auto read_page =
+  "SELECT * FROM stories WHERE tag = 'tag' || :key::bigint % 1000 ORDER BY created DESC LIMIT 20";
 } // namespace sql
 
 struct postgres_plan {
@@ -30,6 +35,7 @@ struct postgres_plan {
   std::string script;
   std::uint64_t accounts = 0;
   bool prefilled = true;
+  bool has_stories = false; ///< If true, there are as many stories with three indexes.
   std::size_t connections_max = 1;
   double seconds = 0; ///< Rounded up to whole seconds.
 };

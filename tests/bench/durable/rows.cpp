@@ -10,6 +10,7 @@
 #include "tests/bench/durable/observer.hpp"
 #include "tests/bench/durable/postgres.hpp"
 #include "tests/bench/durable/size.hpp"
+#include "tests/bench/durable/stories.hpp"
 #include "tests/bench/durable/workload.hpp"
 
 namespace kommander::bench::bank {
@@ -24,6 +25,8 @@ struct durable_row;
 /// Adds its results to the line. Returns the rate.
 using row_function = double(const bench_options&, const durable_row&, json_line&);
 row_function measure_requests, measure_http, measure_hops, measure_split, measure_overload;
+
+row_function measure_indexed_inserts, measure_indexed_pages;
 
 struct durable_row {
   std::string name;
@@ -41,9 +44,30 @@ struct durable_row {
   void (*print)(const bench_options&) = nullptr; ///< Replaces `measure` in a row with fields of its own.
 };
 
-const std::vector<durable_row>& durable_rows() {
+durable_row story_row(const char* name, row_function* measure, const char* script, double goal,
+                      std::uint32_t partitions) {
+  return {.name = name,
+          .script = script,
+          .goal = goal,
+          .measure = measure,
+          .actors = 1'000'000,
+          .in_flight = measure == measure_indexed_pages ? std::size_t{32} : 256,
+          .partitions = partitions,
+          .by_default = false};
+}
+
+std::vector<durable_row> index_rows() {
+  return {
+    story_row("inserts", measure_indexed_inserts, sql::insert_story, 1, 1),
+    story_row("pages", measure_indexed_pages, sql::read_page, 0.5, 1),
+    story_row("pages-8", measure_indexed_pages, sql::read_page, 0, 8),
+    story_row("pages-64", measure_indexed_pages, sql::read_page, 0, 64),
+    {.name = "backfill", .actors = 1'000'000, .warm_up_seconds = 1, .by_default = false, .print = measure_backfill}};
+}
+
+std::vector<durable_row> account_rows() {
   using enum load_kind;
-  static const std::vector<durable_row> all{
+  return {
     {.name = "spread", .script = sql::update, .goal = 3},
     {.name = "wide", .script = sql::upsert, .goal = 1.2, .actors = 2'000'000, .seconds = 90 - past_expiry_seconds},
     {.name = "keys", .script = sql::keyed_update, .goal = 2, .load = keyed_deposits},
@@ -92,6 +116,11 @@ const std::vector<durable_row>& durable_rows() {
      .by_default = false,
      .print = measure_effects},
   };
+}
+
+std::vector<durable_row> durable_rows() {
+  auto all = account_rows();
+  std::ranges::move(index_rows(), std::back_inserter(all));
   return all;
 }
 
@@ -145,6 +174,14 @@ double measure_requests(const bench_options& options, const durable_row& row, js
   loaded_bank cluster{options};
   auto seen = cluster.run_closed_loop(row.load, row.in_flight, options.warm_up_seconds, options.seconds);
   return cluster.conclude(seen, line);
+}
+
+double measure_indexed_inserts(const bench_options& options, const durable_row& row, json_line& line) {
+  return measure_inserts(options, row.in_flight, line);
+}
+
+double measure_indexed_pages(const bench_options& options, const durable_row& row, json_line& line) {
+  return measure_pages(options, row.in_flight, line);
 }
 
 double measure_http(const bench_options& options, const durable_row& row, json_line& line) {
@@ -284,12 +321,14 @@ double add_postgres(const bench_options& options, const durable_row& row, json_l
   if (row.requests_per_statement > 1 && options.actors < row.actors)
     throw std::runtime_error{fmt::format("the row {} needs {} accounts; leave out --actors", row.name, row.actors)};
   std::filesystem::remove_all(options.directory);
-  auto got = measure_postgres({.directory = options.directory,
-                               .script = row.script,
-                               .accounts = options.actors,
-                               .prefilled = options.actors <= prepared_accounts_max,
-                               .connections_max = row.in_flight / row.requests_per_statement,
-                               .seconds = std::min(options.seconds, 10.0)});
+  auto got =
+    measure_postgres({.directory = options.directory,
+                      .script = row.script,
+                      .accounts = options.actors,
+                      .prefilled = options.actors <= prepared_accounts_max,
+                      .has_stories = row.measure == measure_indexed_inserts || row.measure == measure_indexed_pages,
+                      .connections_max = row.in_flight / row.requests_per_statement,
+                      .seconds = std::min(options.seconds, 10.0)});
   got.per_second *= static_cast<double>(row.requests_per_statement);
   line.add("postgres_version", got.version)
     .add("postgres_connections", static_cast<double>(got.connections))
