@@ -130,12 +130,14 @@ struct order {
   std::uint64_t cents = 0;
   progress state;
   kommander::promise<progress> response;
+  /// When the current phase began. An order that was stored without this field reads as 1970, and so sorts as the oldest.
+  std::chrono::sys_time<std::chrono::milliseconds> since;
 
   auto on(const place& request, context& here) {
     if (state.now != phase::empty)
       throw rejection{"the order exists"};
     wanted = request;
-    state = {phase::reserving};
+    enter({phase::reserving}, here);
     here.ask<stock>(wanted.article, take{wanted.pieces});
     response = here.make_promise<progress>();
     return response;
@@ -143,11 +145,11 @@ struct order {
 
   void on(const outcome_of<take, std::uint64_t>& result, context& here) {
     if (result.is_rejected()) {
-      finish({phase::cancelled, result.reason()});
+      finish({phase::cancelled, result.reason()}, here);
       return;
     }
     cents = result.value();
-    state = {phase::unapproved};
+    enter({phase::unapproved}, here);
     std::chrono::seconds timeout{wanted.timeout_seconds};
     here.send_after("deadline", timeout, cancel{"timed out"});
   }
@@ -155,7 +157,7 @@ struct order {
   void on(const approve&, context& here) {
     if (state.now != phase::unapproved)
       throw rejection{"the order is not waiting for approval"};
-    state = {phase::charging};
+    enter({phase::charging}, here);
     here.emit("payment", charge{wanted.card, cents});
   }
 
@@ -168,27 +170,27 @@ struct order {
       throw rejection{"the order cannot be cancelled now"};
     here.cancel("deadline");
     return_goods(here);
-    finish({phase::cancelled, request.reason});
+    finish({phase::cancelled, request.reason}, here);
   }
 
   void on(const outcome_of<charge, std::string>& result, context& here) {
     here.cancel("deadline");
     if (result.ok()) {
-      finish({phase::delivered, result.value()});
+      finish({phase::delivered, result.value()}, here);
       return;
     }
     return_goods(here);
     if (result.is_unknown()) {
-      state = {phase::refunding, result.id()};
+      enter({phase::refunding, result.id()}, here);
       here.emit(refund{result.id()});
     } else {
-      finish({phase::cancelled, result.reason()});
+      finish({phase::cancelled, result.reason()}, here);
     }
   }
 
-  void on(const outcome_of<refund>& result) {
+  void on(const outcome_of<refund>& result, context& here) {
     auto has_failed = result.is_rejected() || result.is_unknown();
-    finish({has_failed ? phase::unknown : phase::refunded, state.detail});
+    finish({has_failed ? phase::unknown : phase::refunded, state.detail}, here);
   }
 
   std::uint64_t on(const get_price&) const {
@@ -213,12 +215,18 @@ struct order {
     here.send<stock>(wanted.article, put_back{wanted.pieces});
   }
 
-  void finish(progress end) {
-    state = std::move(end);
+  void enter(progress next, const context& here) {
+    state = std::move(next);
+    since = here.time();
+  }
+
+  void finish(progress end, const context& here) {
+    enter(std::move(end), here);
     response.deliver(state);
   }
 };
-KOMMANDER_FIELDS(order, wanted, cents, state, response)
+KOMMANDER_FIELDS(order, wanted, cents, state, response, since)
 KOMMANDER_DURABLE(order, place, approve, cancel, get_price, get_progress, get_outcome)
+KOMMANDER_INDEX(order, by_phase, state.now, since)
 
 } // namespace example::shop

@@ -67,6 +67,7 @@ void serve_shop(kommander::service& app) {
   options.on_effect<cart_changed>(std::bind_front(store_cart, app.option("database")), {.ordered = true});
   options.keep_history<order>().keep_history<stock>();
   options.offer_http<order, place, approve, cancel, get_price, get_progress, get_outcome>();
+  options.offer_http(by_phase);
   options.offer_http<stock, fill, get_pieces>();
   options.offer_http<cart, set_item, check_out>();
 #ifdef KOMMANDER_WITH_OPENTELEMETRY

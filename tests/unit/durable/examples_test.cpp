@@ -393,6 +393,47 @@ void start_charge(testing::standalone_actor<shop::order>& order) {
   CAF_CHECK(order.call(shop::approve{}).ok());
 }
 
+namespace earlier_shop {
+
+/// An order with the fields that it had before `since`. Its one handler only stores a phase.
+struct order {
+  shop::place wanted;
+  std::uint64_t cents = 0;
+  shop::progress state;
+  promise<shop::progress> response;
+
+  void on(const shop::approve&) {
+    state = {shop::phase::charging};
+  }
+};
+KOMMANDER_FIELDS(order, wanted, cents, state, response)
+KOMMANDER_DURABLE(order, shop::approve)
+
+} // namespace earlier_shop
+
+/// The shop, with a provider that never responds.
+testing::durable_release shop_without_payments() {
+  durable_options options;
+  options.on_effect<shop::charge>(
+    [](const shop::charge&, const effect_info&) -> std::string { throw std::runtime_error{"unavailable"}; });
+  options.on_effect<shop::refund>([](const shop::refund&, const effect_info&) {});
+  return testing::release_of<shop::order, shop::stock>(options);
+}
+
+/// Places an order, and waits until it needs its approval.
+void place_order(testing::basic_durable_cluster& nodes, const std::string& name) {
+  nodes.call<shop::stock>("tea", shop::fill{1, 50}).value();
+  nodes.call_async<shop::order>(name, shop::place{"tea", 1, "visa"});
+  nodes.call<shop::order>(name, shop::get_price{}).value();
+}
+
+using order_names = std::vector<std::string>;
+
+template <class Condition>
+order_names find_orders(testing::basic_durable_cluster& nodes, const Condition& condition) {
+  return nodes.run(nodes.client().find(condition)).value().names;
+}
+
 } // namespace
 
 CAF_TEST(each account of the bank has what its responses say and each deposit has its mail) {
@@ -426,6 +467,40 @@ CAF_TEST(an order that times out in its charge and cannot refund it shows the id
   CAF_CHECK(order.give_up<shop::refund>().ok());
   auto end = order.call(shop::get_outcome{}).value();
   CAF_CHECK(end.now == shop::phase::unknown && end.detail == id && !id.empty());
+}
+
+CAF_TEST(the orders of a phase are listed by how long they have been in it) {
+  using shop::by_phase;
+  using shop::phase;
+  testing::basic_durable_cluster nodes{shop_without_payments(), {.partitions = 2}};
+  for (const auto* name : {"c", "a", "b"}) {
+    place_order(nodes, name);
+    nodes.run_for(10s);
+  }
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::unapproved)), (order_names{"c", "a", "b"}));
+
+  nodes.call<shop::order>("b", shop::approve{}).value();
+  auto approved = nodes.await(nodes.ask<actor_summaries>(nodes.client().inspector(), show_states{"order", {"b"}}));
+  std::chrono::sys_time<std::chrono::milliseconds> cutoff{approved.actors.at(0).changed_at + 5s};
+  nodes.run_for(10s);
+  nodes.call<shop::order>("c", shop::approve{}).value();
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::unapproved)), order_names{"a"});
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::charging)), (order_names{"b", "c"}));
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::charging).until(cutoff)), order_names{"b"});
+
+  nodes.call<shop::order>("b", shop::cancel{"stuck"}).value();
+  nodes.call<shop::order>("b", shop::get_outcome{}).value();
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::charging)), order_names{"c"});
+  CAF_CHECK_EQUAL(find_orders(nodes, by_phase(phase::refunded)), order_names{"b"});
+}
+
+CAF_TEST(an order from before the index is listed as the oldest of its phase) {
+  testing::basic_durable_cluster nodes{testing::release_of<earlier_shop::order>()};
+  nodes.call<earlier_shop::order>("old", shop::approve{}).value();
+  nodes.install(shop_without_payments());
+  place_order(nodes, "new");
+  nodes.call<shop::order>("new", shop::approve{}).value();
+  CAF_CHECK_EQUAL(find_orders(nodes, shop::by_phase(shop::phase::charging)), (order_names{"old", "new"}));
 }
 
 CAF_TEST(a trip undoes each step that may have taken effect and keeps its result) {

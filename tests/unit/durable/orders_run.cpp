@@ -145,8 +145,10 @@ public:
     expect(violation_.empty(), violation_);
     auto purchases = read<buyer>(name_, audit{});
     auto pieces = read<shop::stock>(name_, shop::get_pieces{});
+    std::size_t placed = 0;
     for (const auto& each : orders_) {
       auto last = read<shop::order>(each.name, shop::get_progress{});
+      placed += last.now != phase::empty ? 1 : 0;
       check_payment(each, last);
       check_callers(each, last);
       check_parent(each, last, purchases[each.name]);
@@ -161,6 +163,9 @@ public:
     auto rest = rows();
     expect(rest[row_kind::history] <= 3 * rest[row_kind::record], "the histories exceed their limit");
     rest.erase(row_kind::history);
+    expect(rest[row_kind::index_entry] == placed, "the index does not have one entry for each order");
+    rest.erase(row_kind::index_entry);
+    rest.erase(row_kind::index_state);
     for (auto kind : {row_kind::record, row_kind::key, row_kind::result, row_kind::receipts, row_kind::last_batch,
                       row_kind::inbox, row_kind::staged_receipts, row_kind::channel, row_kind::repair})
       rest.erase(kind);
