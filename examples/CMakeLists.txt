@@ -16,7 +16,7 @@ endfunction()
 # The guide's chapters. Readers build them in their own project, so here they are only built for their tests.
 add_custom_target(guide)
 foreach(chapter 1_one_node 2_three_nodes 3_durable_actors 4_timers_and_messages 5_testing 6_state_machine 7_partitions
-        8_second_release 9_production 10_workflows 12_live_data)
+        8_second_release 9_production 10_workflows 12_live_data 13_search_test)
   add_executable(${chapter} EXCLUDE_FROM_ALL guide/${chapter}.cpp)
   target_link_libraries(${chapter} PRIVATE kommander_flags kommander::testing)
   kommander_compile_as(${chapter} actor_test)
@@ -34,6 +34,12 @@ target_include_directories(kommander-chat PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 if(NOT KOMMANDER_SERVER)
   return()
 endif()
+
+# This chapter needs cpp-httplib, which only a build with the server looks for.
+add_executable(13_search EXCLUDE_FROM_ALL guide/13_search.cpp)
+target_link_libraries(13_search PRIVATE kommander_flags kommander::kommander CppHttplib::CppHttplib)
+kommander_compile_as(13_search cold)
+add_dependencies(guide 13_search)
 
 kommander_example(shop durable/shop.cpp COLD LINK CppHttplib::CppHttplib SQLite::SQLite3 nlohmann_json::nlohmann_json)
 if(KOMMANDER_OPENTELEMETRY)

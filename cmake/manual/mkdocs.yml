@@ -39,6 +39,7 @@ nav:
       - examples/guide/10_workflows.md
       - examples/guide/11_external_services.md
       - examples/guide/12_live_data.md
+      - examples/guide/13_search.md
   - How-to:
       - include/reference/installing.md
       - examples/starter/README.md

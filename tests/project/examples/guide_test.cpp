@@ -58,7 +58,7 @@ void check_code(const std::string& chapter) {
   auto page = read_file(guide + chapter + ".md");
   auto files = fs::exists(guide + chapter + ".cpp") ? read_file(guide + chapter + ".cpp") : "";
   for (const auto* name : {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp",
-                           "../durable/trip.hpp", "../durable/shop.cpp"})
+                           "../durable/trip.hpp", "../durable/shop.cpp", "blog.hpp", "13_search_test.cpp"})
     files += read_file(guide + name);
   files = without_indentation(files);
   auto blocks = blocks_in(page, "cpp");
@@ -153,6 +153,10 @@ CAF_TEST(an order is delivered or cancelled or refunded) {
 
 CAF_TEST(a chat reaches its listeners) {
   follow("12_live_data");
+}
+
+CAF_TEST(a blog serves its feed to another origin) {
+  follow("13_search");
 }
 
 CAF_TEST(the service exits with status 1 if its node cannot start) {
