@@ -29,11 +29,22 @@ void require_in_query(bool is_valid, const char* name, const query_document& val
       fmt::format("\"{}\" is {}, but must be {}", name, value.dump(-1, ' ', true).substr(0, 60), rule));
 }
 
+/// A shell or a form has only strings, and does not know the types of the fields. So a string may stand for a `bool` and
+/// for the name in a `ref`, as it does anyway for an integer, an enum and a time point.
+query_document typed_index_value(const detail::shape& type, const query_document& value) {
+  if (type.is == detail::shape::form::flag && (value == "true" || value == "false"))
+    return value == "true";
+  if (type.is == detail::shape::form::structure && !value.contains("name"))
+    return {{"name", value}};
+  return value;
+}
+
 /// Returns the value in the encoding of index entries.
 std::string parse_index_value(const resolved_field& field, const query_document& value) {
   auto context = fmt::format("for the field {}, ", field.name);
   const auto& type = field.key();
-  auto trimmed = value_or_throw_failure(encode_from_json(field.key, value.dump(), 2 * index_value_bytes_max), context);
+  auto text = typed_index_value(type, value).dump();
+  auto trimmed = value_or_throw_failure(encode_from_json(field.key, text, 2 * index_value_bytes_max), context);
   auto encoded = with_all_fields(type, trimmed.view());
   detail::value_reader in{encoded.view()};
   if (type.is == detail::shape::form::structure) // a `ref`
