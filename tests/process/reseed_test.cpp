@@ -6,35 +6,18 @@
 #include <caf/test/unit_test.hpp>
 
 #include <httplib.h>
-#include <rocksdb/db.h>
 
 #include <thread>
 
-#include "actors/common/open_rocksdb.hpp"
 #include "actors/kv/messages.hpp"
 #include "tests/process/harness/program.hpp"
+#include "tests/process/harness/spoil_store.hpp"
 #include "tests/process/harness/test.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/system_config.hpp"
 
 using namespace process_test;
 namespace kv = kommander::kv;
-
-namespace {
-
-/// Changes the text "right" to "wrong" in all records of a stopped node's store. Returns their number.
-int spoil_store(const std::string& directory) {
-  std::unique_ptr<rocksdb::DB> db;
-  CAF_REQUIRE_EQUAL(kommander::open_rocksdb({}, directory, db).ToString(), "OK");
-  std::unique_ptr<rocksdb::Iterator> each{db->NewIterator({})};
-  auto changed = 0;
-  for (each->SeekToFirst(); each->Valid(); each->Next())
-    if (auto record = each->value().ToString(); record.find("right") != std::string::npos)
-      changed += db->Put({}, each->key(), record.replace(record.find("right"), 5, "wrong")).ok() ? 1 : 0;
-  return changed;
-}
-
-} // namespace
 
 CAF_TEST(check names the replica that differs and its reseed makes all replicas equal) {
   auto options = long_timeout_options(1);
