@@ -3,6 +3,7 @@
 
 #include "commands.hpp"
 #include "http_client.hpp"
+#include "output.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -21,10 +22,23 @@ inline std::string one_line(const actor_json& text) {
   return value{plain}.text() == plain ? plain : escaped_json(text.dump());
 }
 
+/// Returns "TYPE NAME".
+inline std::string actor_label(const actor_json& actor) {
+  return one_line(actor.at("type")) + " " + one_line(actor.at("name"));
+}
+
+/// The time is 0 or absent if Kommander 0.10 has saved the state.
+inline std::string last_change_of(const auto& actor) {
+  auto time = actor.value("changed_at_ms", std::uint64_t{0});
+  return time != 0 ? format_time(time) : "unknown";
+}
+
 struct write_options {
   std::string body = {};
   const char* advice = "It is safe to retry the command"; ///< After an unknown outcome.
   bool allows_missing = false;                            ///< True if `not_found` counts as success.
+  bool only_reads =
+    false; ///< True for a POST that changes nothing, and so may go to the next member after any failure.
 };
 
 /// Client for the durable actor HTTP API. Fails over from member to member.
@@ -43,12 +57,12 @@ public:
   /// member only if it has certainly had no effect.
   std::string request(const std::string& what, const std::string& method, const std::string& path,
                       const write_options& write = {}) {
-    auto is_write = method != "GET";
+    auto is_write = method != "GET" && !write.only_reads;
     for (; next_ < members_.size(); node_.reset(), ++next_) {
       if (!connect())
         continue;
       auto response =
-        is_write ? node_->change(method, path, write.body, opts_.store.idempotency_key) : node_->get(path);
+        method == "GET" ? node_->get(path) : node_->change(method, path, write.body, opts_.store.idempotency_key);
       if (response.ok() || response.code == "accepted" || (write.allows_missing && response.code == "not_found"))
         return response.content;
       if (response.code == "key_conflict") // a retry cannot help
@@ -71,6 +85,11 @@ public:
       record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
     }
     throw command_exit{failure_.status, what + " is not possible at any node:" + failure_.message};
+  }
+
+  /// Sends a read whose arguments are the body of a POST.
+  actor_json query(const std::string& what, const std::string& path, const actor_json& arguments) {
+    return actor_json::parse(request(what, "POST", path, {.body = arguments.dump(), .only_reads = true}));
   }
 
   /// Calls `on_element` for each element of a paginated list, up to `--count`. Returns the number of elements.

@@ -17,10 +17,6 @@ namespace {
 
 using view_json = nlohmann::json; ///< `ordered_json` would take quadratic time for a large map.
 
-std::string actor_label(const actor_json& actor) {
-  return one_line(actor.at("type")) + " " + one_line(actor.at("name"));
-}
-
 /// Prints a headline, and below it the details that the item has.
 void print_item(const std::string& section, const view_json& item) {
   auto is_history = section == "history";
@@ -58,6 +54,8 @@ void print_item(const std::string& section, const view_json& item) {
 
 void print_sections(const view_json& actor) {
   std::cout << "Version: " << one_line(actor.at("version")) << (actor.at("version") == "0" ? " (no state)\n" : "\n");
+  if (actor.at("version") != "0")
+    std::cout << "Last change: " << last_change_of(actor) << '\n';
   for (const auto& section : actor.at("sections")) {
     auto name = one_line(section.at("name"));
     if (name == "history" && actor.at("history_max") == 0)
@@ -337,15 +335,6 @@ void resume_cluster(const options& opts) {
     screen{}.write_json({{"resumed", true}, {"types", due.json()}});
   else
     screen{}.write("Resumed the cluster.");
-}
-
-void list_actor_names(const options& opts) {
-  const auto& args = opts.actors;
-  actor_api_client{opts}.read_pages(
-    "listing the actors", "/v1/actors/" + url_encode(args.type) + "?limit=1000&after=" + url_encode(args.name), "names",
-    [&](const actor_json& name) {
-      std::cout << (opts.json ? R"({"name":)" + escaped_json(name.dump()) + "}" : one_line(name)) << '\n';
-    });
 }
 
 void show_actor_state(const options& opts) {

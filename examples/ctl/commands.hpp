@@ -15,9 +15,11 @@ void watch_values(const options& opts);
 void run_transaction(const options& opts);
 void run_with_lock(const options& opts);
 
-// Durable actors: actors.cpp, send_all.cpp
+// Durable actors: actors.cpp, actor_lists.cpp, send_all.cpp
 void show_actor_types(const options& opts);
 void list_actor_names(const options& opts);
+void show_actor_indexes(const options& opts);
+void find_actors(const options& opts);
 void show_actor_state(const options& opts);
 void list_actor_problems(const options& opts);
 void retry_actor_problems(const options& opts);

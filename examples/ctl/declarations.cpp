@@ -403,7 +403,7 @@ private:
                    permission));
     add_member(
       add(monitoring_group, "settings", "Show the settings of a node", show_settings, access_level::administer));
-    add(monitoring_group, "check", "Compare the replicas of all partitions. Exit status 1: they differ",
+    add(monitoring_group, "check", "Compare all replicas, and indexes with states. Exit status 1: they differ",
         compare_cluster, access_level::administer);
     auto& erase = add(object_group, "erase", "Erase deleted data from the files of all members", erase_deleted_data,
                       access_level::administer);
@@ -528,11 +528,13 @@ private:
 
   void declare_actors() {
     auto& actor =
-      add_object(object_group, "actor", "List, show and repair durable actors; retry or delete dead letters");
+      add_object(object_group, "actor", "Find, show and repair durable actors; retry or delete dead letters");
     auto& args = out_.actors;
     add(actor, "types", "Count the actors, timers and problems of each type", show_actor_types, access_level::monitor);
     auto& list_command =
       add(actor, "list", "Print the names of the actors of a type", list_actor_names, access_level::read);
+    add_states(list_command);
+    declare_indexes(actor);
     auto& show_command = add(actor, "show", "Show an actor's state, pending work, history and tables", show_actor_state,
                              access_level::read);
     for (auto* command : {&list_command, &show_command})
@@ -559,6 +561,35 @@ private:
       command->add_option("ID", args.problems, "Ids, from: kommanderctl actor problems")->required()->check(not_empty_);
     declare_repairs(actor);
     declare_send_all(actor);
+  }
+
+  CLI::Option* add_states(CLI::App& command) {
+    return command.add_flag("--states", out_.actors.shows_states, "Also print each actor's last change and its state");
+  }
+
+  void declare_indexes(CLI::App& actor) {
+    add(actor, "indexes", "List the indexes, with their fields and backfill progress", show_actor_indexes,
+        access_level::monitor)
+      .add_option("TYPE", out_.actors.type, "Type of the actors (default: all types)");
+    auto& args = out_.find;
+    auto& command = add(actor, "find", "Find actors by their state, through an index", find_actors, access_level::read);
+    command.add_option("TYPE", out_.actors.type, "Type, from: kommanderctl actor types")->required()->check(not_empty_);
+    command.add_option("INDEX", args.index, "Index, from: kommanderctl actor indexes")->required()->check(not_empty_);
+    command.add_option("VALUE", args.values, "Values of its leading fields (default: all entries)");
+    command.add_option("--from", args.from, "Lowest value of the next field, inclusive")
+      ->check(not_empty_)
+      ->option_text("VALUE");
+    command.add_option("--until", args.until, "End of the values of the next field, exclusive")
+      ->check(not_empty_)
+      ->option_text("VALUE");
+    command.add_flag("--reverse", args.reverse, "Begin with the highest values");
+    add_count(command);
+    auto* states = add_states(command);
+    command.add_flag("--total", args.prints_total, "Print only the number of matching entries")
+      ->excludes(states)
+      ->excludes("--count");
+    command.footer("Write values without JSON quotes: charging, 42, true, 2030-01-01T00:00:00Z, or an actor's name.\n"
+                   "Unless it administers, the credential needs the grant inspect.");
   }
 
   void declare_send_all(CLI::App& actor) {

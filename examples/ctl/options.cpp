@@ -58,6 +58,11 @@ public:
     return *command_;
   }
 
+  /// Returns the positional arguments, exactly as they were given.
+  [[nodiscard]] const word_list& arguments() const {
+    return arguments_;
+  }
+
   [[nodiscard]] bool wants_help() const {
     return wants_help_;
   }
@@ -250,7 +255,9 @@ options parse(int argc, char** argv) {
     scan.report_parse_error(error);
   }
   if (!scan.command().parsed())
-    scan.usage_error("an option lacks its value"); // CLI11 takes the word after "--name=" as the value
+    scan.usage_error("an option lacks its value");            // CLI11 takes the word after "--name=" as the value
+  if (info.run == find_actors && scan.arguments().size() > 2) // CLI11 has split a value such as "[a,b]"
+    out.find.values.assign(scan.arguments().begin() + 2, scan.arguments().end());
   out.run = info.run;
   if (out.run == nullptr)
     throw command_exit{exit_status::done, bash_completion(cli.app)};

@@ -37,6 +37,17 @@ struct actor_options {
   std::string repair;                            ///< Name of the repair.
   std::map<std::string, std::string> parameters; ///< Query parameters of the repair.
   bool resumes_all = false;                      ///< True to resume a type's suspended actors along with it.
+  bool shows_states = false;                     ///< True if `list` and `find` add the state of each actor.
+};
+
+/// Options of `actor find`. The actor type is in `actor_options`.
+struct find_options {
+  std::string index;
+  std::vector<std::string> values; ///< Of the leading fields.
+  std::string from;                ///< Lowest value of the next field. Empty: unlimited.
+  std::string until;               ///< End of its values, exclusive. Empty: unlimited.
+  bool reverse = false;
+  bool prints_total = false; ///< True to print the number of matching entries instead of the names.
 };
 
 /// Options of `actor send-all`. The actor type is in `actor_options`, and the message's fields are in `options::text`.
@@ -123,6 +134,7 @@ struct options {
   bool drop_results = false;
   key_options store;
   actor_options actors;
+  find_options find;
   send_all_options send_all;
   export_options exported;
   directory_options setup;

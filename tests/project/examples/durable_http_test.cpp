@@ -512,7 +512,7 @@ CAF_TEST(pages and kommanderctl reach names with any bytes) {
   }
   CAF_CHECK_EQUAL(names.dump(), R"(["\u001b[m","a b+&%","a/b","list",{"base64":"/w=="}])");
   CAF_CHECK_EQUAL(shell("kommanderctl actor list account").output,
-                  "\"\\u001b[m\"\na b+&%\na/b\nlist\n{\"base64\":\"/w==\"}\n");
+                  "{\"name\":\"\\u001b[m\"}\na b+&%\na/b\nlist\n{\"name\":{\"base64\":\"/w==\"}}\n");
   CAF_CHECK_EQUAL(shell("kommanderctl actor list account --after 'a b+&%' --count 1 --json").output,
                   "{\"name\":\"a/b\"}\n");
   for (std::string name : {"'a b+&%'", "list", "$(printf '\\377')"})
