@@ -52,7 +52,7 @@ kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp
                   ctl/recover.cpp ctl/backup_copier.cpp ctl/backup.cpp ctl/archive.cpp ctl/salvage.cpp ctl/check.cpp
                   ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
                   ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
-                  ctl/actors.cpp ctl/actor_lists.cpp
+                  ctl/actors.cpp ctl/actor_lists.cpp ctl/index_check.cpp
                   ctl/risks.cpp ctl/sqlite.cpp ctl/export.cpp ctl/send_job.cpp ctl/send_all.cpp COLD
                   LINK kommander::kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog
                        SQLite::SQLite3)

@@ -1,7 +1,8 @@
-// Compares the replicas of each partition. See examples/server/handbook/replicas-differ.md.
+// Compares the replicas of each partition, and then the indexes of durable actors. See examples/server/handbook/replicas-differ.md.
 #include "commands.hpp"
 #include "comparison.hpp"
 #include "http_client.hpp"
+#include "index_check.hpp"
 #include "output.hpp"
 
 #include <algorithm>
@@ -178,16 +179,27 @@ void compare_cluster(const options& opts) {
     for (const auto& command : found.remedies)
       out.write("Remedy: " + command);
   }
+  members report{{"replicas_differ", differs}, {"partitions", value::array(lines)}};
+  auto indexes = compare_indexes(cluster, opts);
+  if (indexes)
+    report.emplace_back("indexes", indexes->json());
   if (opts.json)
-    out.write_json({{"replicas_differ", differs}, {"partitions", value::array(lines)}});
+    out.write_json(report);
+  else if (indexes)
+    indexes->write(out);
   if (differs)
     throw rejection(
       "a state machine is not deterministic, has new rules without a new version, or has damaged data. Correct it, "
       "then reseed each wrong replica");
+  if (indexes && indexes->mismatches_total > 0)
+    throw rejection("an index differs from the states of its actors, so its queries return wrong results");
   if (!is_complete)
     throw command_exit{exit_status::outcome_unknown,
                        "not all replicas were compared. A comparison needs a leader, the HTTP port of each node, and a "
                        "state machine that exports its state"};
+  if (indexes && !indexes->error.empty())
+    throw command_exit{exit_status::outcome_unknown,
+                       "not all indexes were compared. Resolve the findings of kommanderctl health, and check again"};
 }
 
 } // namespace ctl
