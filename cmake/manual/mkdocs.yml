@@ -142,6 +142,7 @@ nav:
           - examples/ctl/README.md
           - examples/ctl/store.md
           - examples/ctl/actors.md
+          - examples/ctl/find.md
           - examples/ctl/export.md
           - examples/ctl/send-all.md
       - Network and security:

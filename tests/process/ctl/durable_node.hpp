@@ -39,6 +39,12 @@ public:
     CAF_REQUIRE(kommander::test::eventually([&] { return shell("kommanderctl actor types").status == 0; }));
   }
 
+  void stop_node() {
+    if (actors)
+      std::ignore = kommander::call(actors->node(), kommander::stop{});
+    actors.reset();
+  }
+
   void start_bank() {
     kommander::durable_options options;
     options.on_effect<example::bank::mail>([](const example::bank::mail&, const kommander::effect_info&) {});
@@ -96,12 +102,6 @@ public:
   temporary_directory directory{true};
 
 private:
-  void stop_node() {
-    if (actors)
-      std::ignore = kommander::call(actors->node(), kommander::stop{});
-    actors.reset();
-  }
-
   kommander::raft_config settings_ = kommander::raft_config::quick();
   kommander::application_config config_;
   caf::actor_system system_{config_};
