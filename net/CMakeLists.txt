@@ -38,8 +38,8 @@ set_source_files_properties(http/server/port.cpp http/server/wire.cpp PROPERTIES
                             COMPILE_DEFINITIONS "BOOST_ASIO_DISABLE_FENCED_BLOCK;BOOST_ASIO_DISABLE_BOOST_DATE_TIME")
 # The console's files are embedded in the library as strings.
 set(console_texts "")
-foreach(name index.html style.css actions.js actor.js actors.js repairs.js api.js charts.js dom.js events.js format.js grid.js keys.js main.js nodes.js
-             overview.js partitions.js components.js uplot/LICENSE uplot/uPlot.iife.min.js uplot/uPlot.min.css)
+foreach(name index.html style.css actions.js actor.js actor_list.js actors.js repairs.js api.js charts.js dom.js events.js format.js grid.js keys.js
+             main.js nodes.js overview.js partitions.js components.js uplot/LICENSE uplot/uPlot.iife.min.js uplot/uPlot.min.css)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/console/${name})
   file(READ http/console/${name} content)
   string(APPEND console_texts "{\"${name}\", R\"console(${content})console\"},\n")

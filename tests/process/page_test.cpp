@@ -5,12 +5,14 @@
 
 #include <caf/test/unit_test.hpp>
 #include <httplib.h>
+#include <spdlog/fmt/fmt.h>
 
 #include <filesystem>
 
 #include "tests/process/harness/browser.hpp"
 #include "tests/process/harness/small_disk.hpp"
 #include "tests/process/harness/test.hpp"
+#include "tests/process/indexed_orders.hpp"
 #include "tests/support/credentials.hpp"
 #include "tests/support/shell.hpp"
 #include "tests/support/system_config.hpp"
@@ -644,6 +646,101 @@ CAF_TEST(the console shows and repairs durable actors and retries and deletes de
     CAF_ERROR(x.what());
   }
   call(desks.node(), stop{});
+}
+
+// -- finding actors ---------------------------------------------------------------------------------------------------
+
+namespace {
+
+/// Waits until the list has this many rows, from `first` to `last`.
+void await_actors(browser& page, int rows, const std::string& first, const std::string& last) {
+  page.await(fmt::format("(x => [x.length, x[0], x.at(-1)].join())(all('#names td.name').map(text)) === '{},{},{}'",
+                         rows, first, last));
+}
+
+/// The orders 100 to 159 are charging, and a higher number is older.
+void place_indexed_orders(const durable_node& shop) {
+  using namespace indexed_orders;
+  auto place = [&](const std::string& name, const update& content) {
+    CAF_REQUIRE(call(shop.actor<unindexed_order>(name), content).ok());
+  };
+  for (auto i = 100; i < 160; ++i)
+    place(std::to_string(i), {order_phase::charging, january(160 - i)});
+  place("done", {order_phase::delivered, january(1), hostile});
+  place("large", oversized_order());
+}
+
+void filter_orders_by_phase(browser& page) {
+  page.select("#filter .head select", "by_phase");
+  page.type("[name='where.since']", "2030-01-01T00:00:00Z");
+  page.press("Enter");
+  page.await_text("#names", "A value for since needs one for phase too");
+  page.type("[name='where.phase']", "charging");
+  page.click("#filter button", "Find");
+  await_actors(page, 1, "159", "159");
+  page.go("/actors/order?index=by_phase&where.phase=paying");
+  page.await_text("#names .note", "one of reserving, charging, delivered");
+  page.type("[name='where.phase']", "charging");
+  page.press("Enter");
+  await_actors(page, 50, "159", "110");
+  page.click("#names a", "Next");
+  await_actors(page, 10, "109", "100");
+  page.type("[name=from]", "2030-01-02T00:00:00Z");
+  page.type("[name=until]", "2030-01-08T00:00:00Z");
+  page.select("[name=order]", "descending");
+  page.click("#filter button", "Find"); // begins at the first page again
+  await_actors(page, 6, "153", "158");
+  check_phone(page, "find");
+  page.await("history.back(), true");
+  await_actors(page, 10, "109", "100");
+  CAF_CHECK_EQUAL(page.value_of("all('.condition input, .condition select').map(x => x.value)"), "charging,,,,");
+}
+
+} // namespace
+
+CAF_TEST(the console lists actors with their states and filters them by an index) {
+  using namespace indexed_orders;
+  if (lacks_browser())
+    return;
+  temporary_directory directory{true};
+  test::middleman_config config;
+  caf::actor_system system{config};
+  auto settings = raft_config::quick();
+  settings.host = own_address();
+  settings.data_dir = directory / "data";
+  settings.initial_partitions = 2;
+  auto shop = spawn_durable<unindexed_order>(system, settings).value();
+  place_indexed_orders(shop);
+  call(shop.node(), stop{});
+  settings.http_port = next_port();
+  shop = spawn_durable<order>(system, settings).value();
+  try {
+    browser page{"http://" + settings.host + ":" + std::to_string(settings.http_port) + "/#/actors/order"};
+    await_actors(page, 50, "100", "149");
+    page.await_text("#names", R"( ago) {"phase": "charging", "since": "2030-03-01T00:00:00Z", "coupon": ""} 101)");
+    page.click("#names a", "Next");
+    page.await_text("#names", "the state is too large for a list");
+    page.await("text(all('#filter')[0] ?? document.body).includes('by_coupon is being built: 1 of 2 partitions') "
+               "|| void all('.heading button')[0].click()"); // the indexes may be newer than the page
+    check_phone(page, "actors");
+    filter_orders_by_phase(page);
+
+    page.select("#filter .head select", "by_coupon");
+    page.type("[name='where.coupon']", hostile);
+    page.press("Enter");
+    page.await_text("#names", "once the index is built");
+    CAF_CHECK(call(shop.actor<order>("large"), update{}).ok());
+    await_actors(page, 1, "done", "done"); // without a reload
+    CAF_CHECK_EQUAL(page.value_of("all('#filter .note').length"), "0");
+    check_no_errors(page);
+    page.click("#names a", "done");
+    page.await_text("#actor", "last changed");
+    page.go("/actors/order?index=by_stage");
+    page.await_text("#names", "The type order has no index by_stage");
+  } catch (const std::exception& x) {
+    CAF_ERROR(x.what());
+  }
+  call(shop.node(), stop{});
 }
 
 // -- three stuck orders (examples/server/handbook/stuck-actor.md) -----------------------------------------------------

@@ -52,7 +52,11 @@ const stateOf = actor =>
       ? h(
           '.inset.value',
           h('pre', {tabindex: 0}, format.json(actor.state)),
-          h('p.dim', `${format.size(actor.state_bytes)}, version ${actor.version}`),
+          h(
+            'p.dim',
+            `${format.size(actor.state_bytes)}, version ${actor.version}`,
+            actor.changed_at_ms > 0 && `, last changed ${format.dateTime(actor.changed_at_ms)}`,
+          ),
         )
       : empty('The actor has no state: no message has changed it, or it was destroyed.');
 

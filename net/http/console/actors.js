@@ -1,7 +1,8 @@
-// Durable actor browser: types, names, dead letters and other problems.
+// Durable actor browser: types, their actors, dead letters and other problems.
 import {actorPage} from './actor.js';
+import {actorList, nextOf, pageOf} from './actor_list.js';
 import {reload, state, watch} from './api.js';
-import {h, linkTo, queryOf} from './dom.js';
+import {h, linkTo} from './dom.js';
 import * as format from './format.js';
 import {
   actorLink,
@@ -9,7 +10,6 @@ import {
   button,
   card,
   choice,
-  cursorPager,
   empty,
   heading,
   loaded,
@@ -21,12 +21,7 @@ import {
 import {problemButtons, repairActions, repairCard} from './repairs.js';
 
 const top = ['Actors', '#/actors'];
-const pathOf = (...parts) => '/v1/actors/' + parts.map(encodeURIComponent).join('/');
 const reloadButton = () => button('Reload', reload);
-
-// Later pages reuse the node's query string verbatim, because names may not be valid UTF-8.
-const pageOf = (path, first, after) => watch(path + (after ? '?' + after : queryOf({...first, limit: 50})));
-const nextOf = ({next}) => cursorPager(next && next.slice(next.indexOf('?') + 1));
 
 const suspensionNote = (subject, reason) => note('warning', h('strong', subject, ' is suspended: '), textOf(reason));
 const typeSuspensions = only =>
@@ -107,21 +102,7 @@ function typePage(type, query) {
       }),
       h('button', 'Open'),
     ),
-    card(
-      'names',
-      null,
-      null,
-      loaded(pageOf(pathOf(type), {}, query.after), page => [
-        page.names.length === 0
-          ? empty('This page has no actor.')
-          : table(
-              '',
-              [{title: 'Name', class: 'text', cell: name => actorLink({type, name}, textOf(name))}],
-              page.names,
-            ),
-        nextOf(page),
-      ]),
-    ),
+    actorList(type, query),
     repairCard(repairActions([type])),
   ];
 }

@@ -58,20 +58,23 @@ const sentence = text =>
 
 const resources = new Map();
 
-/** Returns {data, error} for a path, and refetches every `seconds` while a view uses it. Responses trigger a redraw. */
-export function watch(path, seconds = Infinity) {
-  if (!resources.has(path)) resources.set(path, {due: 0});
-  const resource = Object.assign(resources.get(path), {isUsed: true});
-  if (performance.now() >= resource.due && !state.isStale && !document.hidden) {
-    resource.due = Infinity;
-    fetchJson(path)
+/** Returns {data, error} for a path, and refetches every `seconds` while a view uses it. Responses trigger a redraw.
+ * `fields` are for a read that takes its arguments as the body of a POST. */
+export function watch(path, seconds = Infinity, fields = null) {
+  const key = fields ? path + ' ' + JSON.stringify(fields) : path;
+  if (!resources.has(key)) resources.set(key, {});
+  const resource = Object.assign(resources.get(key), {isUsed: true});
+  const wait = resource.error && !(resource.error.status < 500) ? Math.min(seconds, 3) : seconds;
+  const isDue = resource.receivedAt === undefined || performance.now() >= resource.receivedAt + wait * 1000;
+  if (isDue && !resource.isLoading && !state.isStale && !document.hidden) {
+    resource.isLoading = true;
+    (fields ? post(path, fields) : fetchJson(path))
       .then(
         data => ({data, error: null}),
         error => ({error}),
       )
       .then(result => {
-        const wait = result.error && !(result.error.status < 500) ? Math.min(seconds, 3) : seconds;
-        Object.assign(resource, result, {due: performance.now() + wait * 1000});
+        Object.assign(resource, result, {isLoading: false, receivedAt: performance.now()});
         redraw();
       });
   }
@@ -80,14 +83,14 @@ export function watch(path, seconds = Infinity) {
 
 /** Drops the watches that no view has used since the last call. */
 export function dropUnwatched() {
-  for (const [path, resource] of resources) {
-    if (!resource.isUsed) resources.delete(path);
+  for (const [key, resource] of resources) {
+    if (!resource.isUsed) resources.delete(key);
     resource.isUsed = false;
   }
 }
 
 /** Refetches everything, keeping the old data until the responses arrive. */
 export function reload() {
-  for (const [path, {data}] of resources) resources.set(path, {data, due: 0});
+  for (const [key, {data}] of resources) resources.set(key, {data});
   redraw();
 }
