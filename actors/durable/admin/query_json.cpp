@@ -66,9 +66,10 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
     where.erase(next->name);
   }
   if (!where.empty())
-    throw invalid_argument(fmt::format("\"where\" has {}, but the fields of the index are {}: give values only for the "
-                                       "first of them, without a gap",
-                                       where.begin().key().substr(0, 60), names));
+    throw invalid_argument(
+      fmt::format("\"where\" has {}, but the fields of the index are {}: give values only for the "
+                  "first of them, without a gap, and name a nested field in one key, such as \"address.city\"",
+                  where.begin().key().substr(0, 60), names));
   if (next == fields.end() && (request.contains("from") || request.contains("until")))
     throw invalid_argument(fmt::format(
       "\"where\" has all of the fields {}, so none is left for \"from\" or \"until\": remove the last", names));

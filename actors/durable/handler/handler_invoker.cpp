@@ -172,6 +172,8 @@ actor_response handler_invoker::invoke_handler(const detail::durable_type& type,
     return failure_response(status::rejected, error.what());
   } catch (const run_aborted&) {
     throw;
+  } catch (const index_limit_exceeded& error) {
+    return failure_response(error.code, error.what());
   } catch (const usage_error& error) {
     return handler_failure(outcome.kind, error.code, error.what());
   } catch (const std::exception& error) {

@@ -34,6 +34,11 @@ struct usage_error : std::runtime_error {
   status code;
 };
 
+/// A state exceeds a limit of an index. The value usually comes from a caller, so this is no bug in the handler.
+struct index_limit_exceeded : usage_error {
+  using usage_error::usage_error;
+};
+
 /// Throws a `usage_error`.
 void throw_if_error(const std::optional<failure>& error);
 

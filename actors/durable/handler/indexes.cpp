@@ -9,6 +9,8 @@ void handler_invoker::update_indexes(const std::optional<bytes>& state) {
   auto changes_for = [&](const index_definition& index) {
     const auto& type = context_.app->find(self().type)->state_shape();
     auto found = index_changes(index, self().name, type, record_.state, state);
+    if (!found && found.error().code == status::payload_too_large)
+      throw index_limit_exceeded{found.error()};
     if (!found)
       throw usage_error{found.error()};
     return *std::move(found);

@@ -216,6 +216,8 @@ CAF_TEST(a write beyond a limit changes nothing) {
   CAF_CHECK(says(store("ann", large), "in all, but the maximum is 32768"));
   auto oversized = store("ann", {{std::string(2000, 't')}});
   CAF_CHECK(code_of(oversized) == status::payload_too_large && says(oversized, "but the maximum is 1024"));
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(findings(finding_code::handler_failing), ""); // or any caller could degrade the cluster
   auto version = x.await(x.ask<actor_details>(x.client().inspector(), show_actor{{"item", "ann"}})).version;
   auto set_tag = [&](const std::string& tag) {
     return x.repair({.actor = {"item", "ann"},
