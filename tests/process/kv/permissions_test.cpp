@@ -55,7 +55,8 @@ constexpr auto administers = access_level::administer;
 
 /// `keyed`: the request uses only keys in shop/, and the route takes credentials with prefixes. `leased`: the same with a lease
 /// of that key group, which does not exist for other prefixes. `inspecting`: it needs the grant `inspect`.
-enum class trait { plain, audited, keyed, leased, inspecting };
+/// `inspecting_all`: it needs that grant without limits.
+enum class trait { plain, audited, keyed, leased, inspecting, inspecting_all };
 
 struct route_row {
   std::string route; ///< Method and path, as in `/openapi.json`.
@@ -143,6 +144,9 @@ const route_rows durable_rows{
   {"GET /v1/actor-settings", monitors},
   {"GET /v1/actors/{type}", reads, trait::inspecting},
   {"GET /v1/actors/{type}/{name}", reads, trait::inspecting},
+  {"POST /v1/actor-states/{type}", reads, trait::inspecting, "", R"({"names": ["ann"]})"},
+  {"POST /v1/actor-queries/{type}/{index}", reads},
+  {"GET /v1/actor-index-check", reads, trait::inspecting_all},
   {"GET /v1/actor-problems", reads, trait::inspecting},
   {"POST /v1/actors/tally/{name}/add", writes},
   {"POST /v1/actors/{type}/{name}/{message}", reads},
@@ -183,7 +187,9 @@ struct caller_row {
       return 0;
     if (!actor.empty() && row.permission != monitors && row.route.find("/v1/actor") == std::string::npos)
       return 403;
-    if (row.is == trait::inspecting && !inspects && permission != administers)
+    if ((row.is == trait::inspecting || row.is == trait::inspecting_all) && !inspects && permission != administers)
+      return 403;
+    if (row.is == trait::inspecting_all && !actor.empty())
       return 403;
     if (row.is == trait::leased && *permission >= row.permission)
       return prefix == "carts/" ? 404 : 0;
@@ -219,7 +225,8 @@ struct permissions_fixture {
     {"admin", {{}, &admin}, administers},
   };
   std::map<std::string, std::string> placeholders{{"{id}", "1"},          {"{name}", "ann"},     {"{type}", "tally"},
-                                                  {"{message}", "other"}, {"{file}", "main.js"}, {"{key}", "shop/a"}};
+                                                  {"{message}", "other"}, {"{file}", "main.js"}, {"{key}", "shop/a"},
+                                                  {"{index}", "other"}};
   raft_config settings = raft_config::quick();
   test::middleman_config config;
   caf::actor_system system{config};
