@@ -130,6 +130,11 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "cannot handle outcomes",
                             "ask needs on",
                             "cannot return a promise",
+                            "an indexed field is an integer",
+                            "does not have the type of the indexed field",
+                            "more values than the index has fields",
+                            "already has a value",
+                            "a query takes a read with a result",
                             "converts to another one"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);
