@@ -226,8 +226,10 @@ private:
       return;
     is_proposing_ = true;
     request_checked(*this, node_, get_clock{}, [this, stored, with_release](const failure_or<hybrid_clock>& log_clock) {
-      if (!log_clock)
-        return void(delayed_send(this, acceptance_backoff, retry_acceptance{}));
+      if (!log_clock) {
+        delayed_send(this, acceptance_backoff, retry_acceptance{});
+        return;
+      }
       propose_indexes({stored.version, encode(with_release(log_clock->now()))});
     });
   }
