@@ -18,6 +18,24 @@ std::optional<std::string> host_context::list(const name_range& names, const row
   return rest;
 }
 
+record_page host_context::list_records(const std::string& type, const std::string& first, std::size_t limit) const {
+  constexpr std::size_t page_bytes_max = std::size_t{8} << 20;
+  record_page page;
+  std::size_t size = 0;
+  auto collect = [&](const row& each) {
+    if (page.actors.size() == limit || size >= page_bytes_max) {
+      page.next = each.name;
+      return false;
+    }
+    page.actors.push_back(parse_name(each.name).value().actor);
+    size += each.value.size();
+    return true;
+  };
+  if (auto rest = list({static_cast<char>(row_kind::record) + type + '\0', first}, collect))
+    page.next = std::move(rest);
+  return page;
+}
+
 std::optional<bytes> host_context::read_shared(const shared_row_id& id) const {
   std::optional<row> found;
   read(id.key_hash, [&](const key_rows& rows) { found = rows.get(id.name); });

@@ -15,6 +15,11 @@ inline constexpr millis push_retry_delay{1000}, receipt_check_delay{2000};
 /// Returns `first`, doubled `times` times, up to `limit`.
 millis exponential_backoff(millis first, std::uint64_t times, millis limit);
 
+struct record_page {
+  std::vector<durable_id> actors;
+  std::optional<std::string> next; ///< Row name at which to continue. Unset at the end.
+};
+
 /// Immutable and thread-safe, because a host shares it with its jobs. In an abandoned job, the functions may throw.
 struct host_context {
   partition_id partition;
@@ -45,8 +50,9 @@ struct host_context {
     return result;
   }
 
-  /// These three block and throw likewise.
+  /// These four block and throw likewise.
   std::optional<std::string> list(const name_range& names, const row_visitor& visit) const;
+  [[nodiscard]] record_page list_records(const std::string& type, const std::string& first, std::size_t limit) const;
   [[nodiscard]] std::optional<bytes> read_shared(const shared_row_id& id) const;
   [[nodiscard]] row_storage::deadline_page read_deadlines(std::uint8_t queue, const row_storage::deadline_cursor& first,
                                                           time_span end) const;

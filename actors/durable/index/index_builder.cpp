@@ -8,7 +8,6 @@ namespace {
 
 /// Backfill runs count as accepted work, so a page leaves requests half of their window.
 constexpr std::size_t backfill_actors_max = 256;
-constexpr std::size_t backfill_bytes_max = std::size_t{8} << 20;
 
 constexpr std::size_t garbage_entries_max = 1024;
 
@@ -19,23 +18,6 @@ struct name_page {
   std::vector<std::string> names;
   std::optional<std::string> next; ///< Unset at the end.
 };
-
-name_page list_records(const host_context& context, const std::string& type, const std::string& first) {
-  name_page page;
-  std::size_t size = 0;
-  auto collect = [&](const row& each) {
-    if (page.names.size() == backfill_actors_max || size >= backfill_bytes_max) {
-      page.next = each.name;
-      return false;
-    }
-    page.names.push_back(each.name);
-    size += each.value.size();
-    return true;
-  };
-  if (auto rest = context.list({static_cast<char>(row_kind::record) + type + '\0', first}, collect))
-    page.next = std::move(rest);
-  return page;
-}
 
 /// Seeks past the entries of each active index.
 name_page list_garbage(const host_context& context, const index_catalog& active, const std::string& first) {
@@ -139,19 +121,19 @@ void index_builder::start_page(std::uint64_t index) {
   is_busy_ = true;
   page_ = {index};
   auto list = [type = active_->find(index)->type, first = state_.backfills.at(index)](const host_context& context) {
-    return list_records(context, type, first);
+    return context.list_records(type, first, backfill_actors_max);
   };
-  io_.submit(job_kind::internal, list, [this](failure_or<name_page>& found) {
+  io_.submit(job_kind::internal, list, [this](failure_or<record_page>& found) {
     if (!found) {
       page_.error = row_error{{}, found.error().message};
       return finish_page();
     }
     page_.next = std::move(found->next);
-    page_.pending = found->names.size();
-    if (found->names.empty())
+    page_.pending = found->actors.size();
+    if (found->actors.empty())
       return finish_page();
-    for (const auto& name : found->names)
-      enqueue_(parse_name(name).value().actor, page_.index);
+    for (const auto& actor : found->actors)
+      enqueue_(actor, page_.index);
   });
 }
 
