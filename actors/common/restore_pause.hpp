@@ -1,17 +1,34 @@
 /// How a restore tells durable actors to wait for an operator.
 #pragma once
 
+#include <cstdint>
+
+#include "kommander/encoding.hpp"
+
 namespace kommander {
 
 /// Key of the durable actors' schema in the cluster metadata. A restore pauses every cluster that has one. Unlike the name
 /// of the state machine, it is part of the data, so no backup lacks it.
 inline constexpr const char* durable_schema_key = "durable.schema";
 
-/// Key in the cluster metadata. The value is the encoded time of the backup in milliseconds, or empty once it is resumed.
-inline constexpr const char* restore_pause_key = "durable.pause";
+/// Key of the `restore_status` in the cluster metadata. With the schema, the suspensions and the indexes, it takes the
+/// last of the `metadata_values_max` keys.
+inline constexpr const char* restore_status_key = "durable.restore";
 
-/// Key in the cluster metadata. The value is the encoded time of the last inconsistent backup that was restored. An ask from
-/// before that time may have lost its message or its outcome.
-inline constexpr const char* salvage_time_key = "durable.salvage";
+/// Both times are in milliseconds since 1970.
+struct restore_status {
+  std::uint64_t paused_backup_ms = 0; ///< Time of the restored backup. 0 once an operator has resumed the cluster.
+  /// Time of the last inconsistent backup that was restored, or 0. An earlier ask may have lost its message or its outcome.
+  std::uint64_t salvage_ms = 0;
+};
+KOMMANDER_FIELDS(restore_status, paused_backup_ms, salvage_ms)
+
+/// An unreadable value counts as a pause, because nothing shows that an operator has resumed the cluster.
+inline restore_status parse_restore_status(const bytes& value) {
+  if (value.empty())
+    return {};
+  auto parsed = decode<restore_status>(value);
+  return parsed ? *parsed : restore_status{.paused_backup_ms = 1};
+}
 
 } // namespace kommander

@@ -212,19 +212,17 @@ failure_or<done> check_empty(wal& log) {
   return done{};
 }
 
-/// Returns what durable actors must know of the restore. Empty if the cluster has none.
-std::vector<map_command> commands_for_durable_actors(const backup_report& report) {
-  const auto& metadata = report.map.metadata;
-  auto set_to_backup_time = [&](const char* key) -> map_command {
-    auto earlier = metadata.find(key);
-    auto version = earlier != metadata.end() ? earlier->second.version : 0;
-    return map_set_metadata{key, {version, kommander::encode<std::uint64_t>(report.milliseconds)}};
-  };
+/// Unset unless the cluster has durable actors.
+std::optional<map_command> pause_command(const backup_report& report) {
+  auto metadata = report.map.metadata;
   if (!metadata.contains(durable_schema_key))
-    return {};
-  if (!report.doubt)
-    return {set_to_backup_time(restore_pause_key)};
-  return {set_to_backup_time(restore_pause_key), set_to_backup_time(salvage_time_key)};
+    return std::nullopt;
+  const auto& earlier = metadata[restore_status_key];
+  auto restored = parse_restore_status(earlier.content);
+  restored.paused_backup_ms = report.milliseconds;
+  if (report.doubt)
+    restored.salvage_ms = report.milliseconds;
+  return map_set_metadata{restore_status_key, {earlier.version, kommander::encode(restored)}};
 }
 
 std::uint64_t total_bytes(const backup_report& report) {
@@ -235,8 +233,8 @@ std::uint64_t total_bytes(const backup_report& report) {
 }
 
 bool are_on_one_disk(const std::string& one, const std::string& other) {
-  struct stat x {};
-  struct stat y {};
+  struct stat x{};
+  struct stat y{};
   return ::stat(one.c_str(), &x) == 0 && ::stat(other.c_str(), &y) == 0 && x.st_dev == y.st_dev;
 }
 
@@ -314,13 +312,12 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
   });
 
   auto last_commands = cut->cancellations;
-  for (auto& command : commands_for_durable_actors(report)) {
-    if (auto applied = cut->map.apply(log_index{}, command); applied.code != status::success)
+  if (auto pause = pause_command(report)) {
+    if (auto applied = cut->map.apply(log_index{}, *pause); applied.code != status::success)
       return failure{applied.code, std::move(applied.reason)};
-    last_commands.push_back(std::move(command));
-  }
-  if (report.map.metadata.contains(durable_schema_key))
+    last_commands.push_back(*std::move(pause));
     report.warnings.emplace_back("The durable actors stay paused until you run: kommanderctl backup resume");
+  }
   // A preview: the real command also has the disk numbers and the cluster id.
   if (auto applied = cut->map.apply(log_index{}, restore_command(*plan, members, 0)); applied.code != status::success)
     return failure{applied.code, std::move(applied.reason)};

@@ -389,8 +389,11 @@ private:
                        await_resumed_leaders(end, finish);
                      }});
     };
-    auto clear = [](const bytes&) -> failure_or<bytes> { return bytes{}; };
-    update_metadata(caf::actor_cast<feed_source>(query_target_), restore_pause_key, clear, time_until(end), on_done);
+    auto resume = [](const bytes& current) -> failure_or<bytes> {
+      auto restored = parse_restore_status(current);
+      return std::exchange(restored.paused_backup_ms, 0) != 0 ? encode(restored) : current;
+    };
+    update_metadata(caf::actor_cast<feed_source>(query_target_), restore_status_key, resume, time_until(end), on_done);
   }
 
   void await_resumed_leaders(deadline end, result_callback<repair_result> finish) {

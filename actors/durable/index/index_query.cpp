@@ -17,7 +17,7 @@ failure_or<std::string> prefix_if_ready(const index_query& request, const index_
   if (index == nullptr)
     return failure{status::no_worker,
                    fmt::format("the cluster has no index {}: start a node whose release declares it, "
-                               "and check that no other release retires it",
+                               "check that no other release retires it, and look at the findings",
                                name)};
   if (state.backfills.contains(index->id))
     return failure{

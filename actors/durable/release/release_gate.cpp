@@ -37,6 +37,12 @@ std::optional<failure> release_gate::blocker() const {
 
 std::optional<reported_problem> release_gate::problem() const {
   std::lock_guard guard{mutex_};
+  if (is_open_ && !index_error_.empty())
+    return reported_problem{.subject = "The indexes of the application release",
+                            .text = "The cluster cannot store them, so their queries fail: " + index_error_ + ".",
+                            .remedy = "Start a release that retires unused indexes, or whose indexed fields have "
+                                      "shorter defaults.",
+                            .code = finding_code::index_blocked};
   if (is_open_ || remedy_.empty())
     return std::nullopt;
   return reported_problem{.subject = "The application release",
@@ -44,6 +50,11 @@ std::optional<reported_problem> release_gate::problem() const {
                           .remedy = remedy_ + ".",
                           .code = finding_code::handlers_stopped,
                           .causes = causes_};
+}
+
+void release_gate::reject_indexes(std::string reason) {
+  std::lock_guard guard{mutex_};
+  index_error_ = std::move(reason);
 }
 
 void release_gate::set_indexes(index_catalog latest) {

@@ -32,6 +32,9 @@ public:
   /// Fails with `schema_conflict`, or with `not_found` if the client must send the schema behind its digest.
   [[nodiscard]] std::optional<failure> check(const request_batch& batch);
 
+  /// Records that the cluster metadata has no space for this release's indexes. The node keeps serving its actors.
+  void reject_indexes(std::string reason);
+
   /// Ignores a catalog that is not newer.
   void set_indexes(index_catalog latest);
 
@@ -53,6 +56,7 @@ private:
   std::vector<std::uint64_t> causes_; ///< See `reported_problem::causes`.
   std::shared_ptr<const catalog> catalog_;
   std::unordered_set<std::uint64_t> compatible_; ///< Digests of client schemas that agree with `catalog_`.
+  std::string index_error_;
   index_catalog_ptr indexes_ = std::make_shared<index_catalog>();
   std::atomic<std::uint64_t> index_version_ = 0;
   std::vector<std::weak_ptr<std::function<void()>>> index_watchers_;

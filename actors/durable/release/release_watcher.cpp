@@ -169,8 +169,7 @@ private:
       return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members",
                   {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
-    app_->supervision->set_salvage_time(values[salvage_time_key].content);
-    app_->supervision->set_pause(values[restore_pause_key].content);
+    app_->supervision->set_restore_status(values[restore_status_key].content);
     app_->release->open(std::make_shared<catalog>(*std::move(current)));
   }
 
@@ -180,8 +179,7 @@ private:
     if (const auto& latest = values[type_suspensions_key];
         std::exchange(suspensions_version_, latest.version) != latest.version)
       app_->supervision->set_type_suspensions(latest.content);
-    app_->supervision->set_salvage_time(values[salvage_time_key].content);
-    app_->supervision->set_pause(values[restore_pause_key].content);
+    app_->supervision->set_restore_status(values[restore_status_key].content);
     if (auto indexes = parse_indexes(values[index_catalog_key]))
       app_->release->set_indexes(*std::move(indexes));
     if (accepted_version_)
@@ -239,7 +237,7 @@ private:
                      acceptance_timeout, [this](const failure_or<detail::metadata_value>& result) {
                        has_declared_indexes_ = result.ok();
                        if (!result && result.error().code == status::payload_too_large) {
-                         log_->error("the cluster cannot store this release's indexes: {}", result.error().message);
+                         app_->release->reject_indexes(result.error().message);
                          has_declared_indexes_ = true;
                        }
                        delayed_send(this, acceptance_backoff, retry_acceptance{});

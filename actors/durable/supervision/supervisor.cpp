@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "actors/common/log.hpp"
+#include "actors/common/restore_pause.hpp"
 #include "actors/durable/runtime.hpp"
 
 namespace kommander::durable {
@@ -117,16 +118,13 @@ void supervisor::set_type_suspensions(const bytes& value) {
     types_ = std::make_shared<type_suspensions>(*std::move(parsed));
 }
 
-/// An unreadable value pauses too, since only an empty one says that an operator has resumed the cluster.
-void supervisor::set_pause(const bytes& value) {
-  auto time = decode<std::uint64_t>(value);
-  auto milliseconds = time ? std::clamp<std::uint64_t>(*time, 1, hlc_timestamp::milliseconds_max) : 1;
-  paused_backup_time_ = millis{value.empty() ? 0 : static_cast<millis::rep>(milliseconds)};
-}
-
-void supervisor::set_salvage_time(const bytes& value) {
-  auto time = value.empty() ? failure{} : decode<std::uint64_t>(value);
-  salvage_time_ = millis{time ? static_cast<millis::rep>(std::min(*time, hlc_timestamp::milliseconds_max)) : 0};
+void supervisor::set_restore_status(const bytes& value) {
+  auto to_time = [](std::uint64_t time) {
+    return millis{static_cast<millis::rep>(std::min(time, hlc_timestamp::milliseconds_max))};
+  };
+  auto restored = parse_restore_status(value);
+  salvage_time_ = to_time(restored.salvage_ms);
+  paused_backup_time_ = to_time(restored.paused_backup_ms);
 }
 
 std::shared_ptr<const type_suspensions> supervisor::suspended_types() const {

@@ -72,17 +72,14 @@ public:
   void set_type_suspensions(const bytes& value);
   [[nodiscard]] std::shared_ptr<const type_suspensions> suspended_types() const;
 
-  /// Takes the latest value of `restore_pause_key`.
-  void set_pause(const bytes& value);
+  /// Takes the latest value of `restore_status_key`.
+  void set_restore_status(const bytes& value);
 
   /// Returns the time of the backup while the cluster is paused after its restore.
   [[nodiscard]] std::optional<millis> paused_backup_time() const noexcept {
     auto time = paused_backup_time_.load();
     return time != millis{0} ? std::optional{time} : std::nullopt;
   }
-
-  /// Takes the latest value of `salvage_time_key`.
-  void set_salvage_time(const bytes& value);
 
   /// Returns the time up to which asks may have been lost, or 0 if the cluster was never salvaged.
   [[nodiscard]] millis salvage_time() const noexcept {

@@ -254,7 +254,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
                   R"("postings":0,"names":0})");
 }
 
-CAF_TEST(open work is exported and garbage is not ) {
+CAF_TEST(open work is exported and garbage is not) {
   if (lacks_sqlite())
     return;
   start<purse>();
@@ -263,8 +263,8 @@ CAF_TEST(open work is exported and garbage is not ) {
   output_of("kommanderctl actor suspend purse eve");
   send<purse>("ann", chore{"send", "eve", 5});
   // A paused cluster collects no garbage, but still runs repairs.
-  auto pause = [](const bytes&) { return encode(std::uint64_t{1}); };
-  durable::update_metadata(caf::actor_cast<feed_source>(actors->node()), restore_pause_key, pause, timeout,
+  auto pause = [](const bytes&) { return encode(restore_status{.paused_backup_ms = 1}); };
+  durable::update_metadata(caf::actor_cast<feed_source>(actors->node()), restore_status_key, pause, timeout,
                            [](auto) {});
   CAF_REQUIRE(
     test::eventually([&] { return call(actors->inspector(), count_actors{})->paused_backup_time.has_value(); }));

@@ -70,6 +70,16 @@ public:
     return found;
   }
 
+  /// Returns the rows of one kind in a partition, from the export of its leader.
+  std::vector<row> rows_of(partition_id partition, row_kind kind) {
+    std::vector<row> found;
+    auto all = row_storage::unpack(bytes{export_of(partition)}).value();
+    for (const auto& [place, body] : all.rows)
+      if (static_cast<row_kind>(place.at(row_storage::hash_bytes)) == kind)
+        found.push_back(body->at(place));
+    return found;
+  }
+
   /// Returns the letter of each kind of rows with their number, for example "a2 t5".
   std::string rows_text() {
     std::string text;

@@ -62,8 +62,8 @@ struct paused_clerks {
     must(x.call<clerk>("ann", note{"before"}, {.key = "old"}));
     auto is_stored = false;
     durable::update_metadata(
-      caf::actor_cast<feed_source>(x.node(1)), restore_pause_key,
-      [](const bytes&) { return encode(std::uint64_t{1'800'000'000'000}); }, 10s,
+      caf::actor_cast<feed_source>(x.node(1)), restore_status_key,
+      [](const bytes&) { return encode(restore_status{.paused_backup_ms = 1'800'000'000'000}); }, 10s,
       [&](const failure_or<bytes>& stored) { is_stored = stored.ok(); });
     x.wait_until([&] { return is_stored; }, "the pause is stored");
     x.run_for(1s);

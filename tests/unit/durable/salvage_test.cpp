@@ -32,6 +32,9 @@ struct finish_work {
 };
 KOMMANDER_FIELDS(finish_work, id)
 
+struct clock_in {};
+KOMMANDER_FIELDS(clock_in)
+
 struct get_outcomes {};
 KOMMANDER_FIELDS(get_outcomes)
 
@@ -45,6 +48,10 @@ struct clerk {
 
   promise<std::string> on(const work& request, context& here) {
     return open[request.id] = here.make_promise<std::string>();
+  }
+
+  void on(const clock_in&) {
+    outcomes["shift"] = "begun";
   }
 
   void on(const finish_work& order) {
@@ -63,13 +70,24 @@ struct clerk {
   }
 };
 KOMMANDER_FIELDS(clerk, open, outcomes)
-KOMMANDER_DURABLE(clerk, delegate_work, work, finish_work, get_outcomes)
+KOMMANDER_DURABLE(clerk, delegate_work, work, clock_in, finish_work, get_outcomes)
+
+struct binder {
+  std::string label;
+
+  void on(const finish_work& order) {
+    label = order.id;
+  }
+};
+KOMMANDER_FIELDS(binder, label)
+KOMMANDER_DURABLE(binder, finish_work)
+KOMMANDER_INDEX(binder, by_label, label)
 
 constexpr partition_id asker_partition{1}, receiver_partition{2};
 
 /// A cluster whose partitions are copied at different times.
 struct salvaged_office {
-  inspected_cluster x{testing::release_of<clerk>(), {.partitions = 2}};
+  inspected_cluster x{testing::release_of<clerk, binder>(), {.partitions = 2}};
   test::temporary_directory directory{true};
   backup_writer writer{directory.path(), must(x.call(1, get_status{})).machine_name};
   std::string asker = name_in(asker_partition);
@@ -90,6 +108,20 @@ struct salvaged_office {
   void finish(inspected_cluster& cluster, const std::string& id) const {
     must(cluster.call<clerk>(receiver, finish_work{id}));
     cluster.run_for(10s);
+  }
+
+  /// Rewrites the open asks as release 0.10 stored them: without a copy of the message, and in no index.
+  void downgrade_asks() {
+    auto last_batch = x.rows_of(asker_partition, row_kind::last_batch).at(0);
+    durable::commit_batch batch{.id = 1, .previous = must(decode<std::uint64_t>(last_batch.value))};
+    for (const auto& each : x.rows_of(asker_partition, row_kind::ask)) {
+      auto stored = must(decode<durable::ask_row>(each.value));
+      batch.changes.push_back({each.name, encode(durable::ask_row{stored.receiver, stored.message})});
+    }
+    propose rewrite{
+      .type = durable::batch_type, .payloads = encode(batch), .key = request_key::of_hash(last_batch.key_hash)};
+    must(x.call(x.leader_of(asker_partition), rewrite));
+    CAF_REQUIRE_EQUAL(x.counts().asks, 0u);
   }
 
   void copy(partition_id partition) {
@@ -114,7 +146,7 @@ struct salvaged_office {
     CAF_REQUIRE(writer.report().doubt);
     auto log = memory_wal();
     must(restore_offline(log, {{directory.path()}, raft_id{1}, {{raft_id{1}, {"127.0.0.1", 7001}, "n1"}}}));
-    restored.emplace(testing::release_of<clerk>(),
+    restored.emplace(testing::release_of<clerk, binder>(),
                      testing::cluster_options{.nodes = 1, .log = [log](std::size_t) { return log; }});
     restored->run_for(10s);
     CAF_CHECK_EQUAL(outcomes(), ""); // while it is paused
@@ -164,6 +196,31 @@ CAF_TEST(a lost ask without a copy of its message becomes a dead letter) {
   restore(salvage_test::receiver_partition);
   CAF_CHECK_EQUAL(outcomes(), "");
   CAF_CHECK(restored->problems().size() == 1 && restored->counts().asks == 1);
+}
+
+CAF_TEST(a lost ask of release 0.10 becomes a dead letter and an earlier one completes) {
+  for (auto i = 0; i < 600; ++i) // more than a page of actors precede the asker
+    CAF_REQUIRE(x.call<salvage_test::clerk>("-" + std::to_string(i), salvage_test::clock_in{}).ok());
+  ask("kept");
+  copy(salvage_test::receiver_partition);
+  ask("lost");
+  downgrade_asks();
+  restore(salvage_test::receiver_partition);
+  CAF_CHECK_EQUAL(restored->problems().size(), 1u);
+  CAF_CHECK_EQUAL(restored->counts().asks, 1u);
+  finish(*restored, "kept");
+  CAF_CHECK_EQUAL(outcomes(), "kept: done; ");
+}
+
+CAF_TEST(a cluster with an index and a suspended type can be salvaged) {
+  using kommander::repair_kind;
+  durable_test::must(x.call<salvage_test::binder>("red", salvage_test::finish_work{"taxes"}));
+  durable_test::must(x.repair({.actor = {"binder", ""}, .kind = repair_kind::suspend}));
+  copy(salvage_test::receiver_partition);
+  ask("lost");
+  restore(salvage_test::receiver_partition);
+  CAF_CHECK_EQUAL(outcomes(), "lost: unknown; ");
+  CAF_CHECK(restored->repair({.actor = {"binder", ""}, .kind = repair_kind::resume}).ok());
 }
 
 CAF_TEST(more lost asks than one run can probe all end) {
