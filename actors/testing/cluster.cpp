@@ -390,6 +390,11 @@ raft_config cluster::config_of(node_number number) const {
   return config;
 }
 
+std::chrono::sys_time<std::chrono::milliseconds> cluster::time() {
+  auto since_1970 = local_time(system->clock().now()).time_since_epoch() + wall_clock_offset_;
+  return std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::floor<std::chrono::milliseconds>(since_1970)};
+}
+
 raft_parts cluster::parts_of(node_number number) const {
   raft_parts parts;
   parts.wal = slot_of(number).log;

@@ -225,12 +225,16 @@ public:
   using promise_base::abandon;
 
   /// Responds with a value of up to `durable_message_bytes_max` bytes.
-  void deliver(const std::conditional_t<std::is_void_v<T>, std::monostate, T>& value) requires(!std::is_void_v<T>) {
+  void deliver(const std::conditional_t<std::is_void_v<T>, std::monostate, T>& value)
+    requires(!std::is_void_v<T>)
+  {
     settle(status::success, detail::encode_trimmed(value));
   }
 
   /// Responds without a value.
-  void deliver() requires std::is_void_v<T> {
+  void deliver()
+    requires std::is_void_v<T>
+  {
     settle(status::success, {});
   }
 
@@ -507,6 +511,11 @@ template <class T>
   return detail::value_or_throw(detail::encode_json(detail::shape_of<T>, encode(value)));
 }
 
+/// Returns "null" for the result of a handler that returns nothing.
+[[nodiscard]] inline std::string encode_json(done) {
+  return "null";
+}
+
 /// Parses a JSON document. Omitted fields get their defaults. Safe on untrusted input. Fails with `invalid_argument`,
 /// which names the field, or with `payload_too_large` if the value would take more than 64 MiB.
 template <class T>
@@ -540,7 +549,7 @@ private:
   friend class durable_client;
 
   template <class Value>
-  index_condition with_bound(std::optional<std::string> detail::index_range::*bound, const Value& value) const {
+  index_condition with_bound(std::optional<std::string> detail::index_range::* bound, const Value& value) const {
     static_assert(!std::is_void_v<Key>, "each field of the index already has a value: leave out the last one");
     auto copy = *this;
     if constexpr (!std::is_void_v<Key>)

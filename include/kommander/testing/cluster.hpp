@@ -204,6 +204,9 @@ public:
     return scheduler.now();
   }
 
+  /// Returns the date on the nodes' wall clocks, which handlers see. It starts at the real date, and then follows `now`.
+  [[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> time();
+
   /// Sends a request to an actor without waiting.
   template <class Response, class Handle, class Request>
   pending_ptr<Response> ask(const Handle& to, Request request) {

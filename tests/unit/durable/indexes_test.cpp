@@ -81,6 +81,17 @@ KOMMANDER_INDEX(profile, by_stage, data.stage, data.since)
 KOMMANDER_INDEX(profile, by_age, data.age)
 KOMMANDER_INDEX(profile, by_friend, data.friends)
 
+struct banner {
+  std::string text = std::string(300'000, 'x');
+
+  void on(const place& next) {
+    text = next.city;
+  }
+};
+KOMMANDER_FIELDS(banner, text)
+KOMMANDER_DURABLE(banner, place)
+KOMMANDER_INDEX(banner, by_text, text)
+
 std::string names_in(const failure_or<actor_page>& page) {
   return join_with(must(page).names, " ");
 }
@@ -155,6 +166,7 @@ CAF_TEST(a table lists a range in either direction with its pending changes) {
 CAF_TEST(any struct converts to JSON and back) {
   const content value{{"a"}, -2, 3};
   CAF_CHECK_EQUAL(encode_json(value), R"({"tags":["a"],"score":-2,"rank":3})");
+  CAF_CHECK_EQUAL(encode_json(done{}), "null");
   CAF_CHECK(must(decode_json<content>(encode_json(value))) == value);
   CAF_CHECK_EQUAL(must(decode_json<details>("{}")).language, "en");
   CAF_CHECK(says(decode_json<content>(R"({"rank":-1})"), "content.rank"));
@@ -244,6 +256,7 @@ CAF_TEST(an operator sees the states of several actors with their last change) {
   CAF_CHECK(found[0].state.empty() && test::contains(found[0].state_error, "too large"));
   CAF_CHECK_EQUAL(found[1].state, R"({"exists":true,"tags":["t"],"score":1,"rank":0})");
   CAF_CHECK(found[0].changed_at - found[1].changed_at >= 59s && found[1].changed_at > 0s);
+  CAF_CHECK(std::chrono::abs(x.time().time_since_epoch() - found[0].changed_at) < 2s);
 }
 
 CAF_TEST(a suspended actor fails only its own read) {
@@ -354,6 +367,13 @@ CAF_TEST(an actor beyond a limit blocks only that backfill until it is corrected
   must(store("ann", {{"t"}}));
   CAF_CHECK_EQUAL(names_in(find(by_tag("t"))), "ann bob");
   x.wait_until([&] { return findings(finding_code::index_blocked).empty(); }, "the finding ends");
+}
+
+CAF_TEST(definitions that the cluster cannot store are a finding while the actors keep working) {
+  x.install(testing::release_of<unindexed::item, banner>());
+  x.wait_until([&] { return !findings(finding_code::index_blocked).empty(); }, "the definitions are reported");
+  CAF_CHECK(test::contains(findings(finding_code::index_blocked), "The cluster cannot store them"));
+  CAF_CHECK(x.call<banner>("top", place{.city = "Oslo"}).ok());
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
