@@ -100,9 +100,7 @@ public:
       [this](const status_request& x) { return status_.on_status_request(x); },
       [this](const get_metrics&) { return status_.on_get_metrics(); },
       [this](const get_settings&) { return redacted_settings(node_.config); },
-      [this](const get_clock&) {
-        return hybrid_clock{shared_.clock, clock()};
-      },
+      [this](const get_clock&) { return hybrid_clock{shared_.clock, clock()}; },
       [this](const get_diagnosis& x) { return delegate(helpers_.diagnosis, x); },
       [this](const get_partition_map&) {
         return node_.links->map() ? without_disks(*node_.links->map()) : partition_map{};
@@ -156,8 +154,12 @@ public:
       [this](const bootstrap_rejected& x) { helpers_.bootstrap_rejections = x.rejections; },
       [this](const cluster_identified& x) {
         helpers_.on_cluster_found(x);
-        if (node_.is_running())
-          node_.restore ? begin_restore_completion() : start_services();
+        if (!node_.is_running())
+          return;
+        if (node_.restore)
+          begin_restore_completion();
+        else
+          start_services();
       },
       [this](registration_change& x) { send(helpers_.supervisor, std::move(x)); },
       [this](const node_tick&) { on_tick(); },

@@ -13,7 +13,7 @@ inline constexpr const char* manifest_file_name = "manifest.json";
 struct backup_manifest {
   std::uint64_t first_ms = 0; ///< Earliest restorable time.
   std::uint64_t last_ms = 0;  ///< Latest restorable time.
-  std::uint64_t cluster = 0;  ///< Only written, for people.
+  std::uint64_t cluster = 0;  ///< Its random id.
   std::string machine_name;
   /// By file name. A log file may have grown since, and the digest then covers its beginning.
   std::map<std::string, file_digest> files;

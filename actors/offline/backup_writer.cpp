@@ -288,7 +288,10 @@ private:
 
   failure_or<done> close_file() {
     auto id = std::exchange(open_file_of_, std::nullopt);
-    if (id && (file_.close(), !file_))
+    if (!id)
+      return done{};
+    file_.close();
+    if (!file_)
       return write_error(*id);
     return done{};
   }

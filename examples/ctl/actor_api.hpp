@@ -37,8 +37,8 @@ struct write_options {
   std::string body = {};
   const char* advice = "It is safe to retry the command"; ///< After an unknown outcome.
   bool allows_missing = false;                            ///< True if `not_found` counts as success.
-  bool only_reads =
-    false; ///< True for a POST that changes nothing, and so may go to the next member after any failure.
+  /// True for a POST that changes nothing, and so may go to the next member after any failure.
+  bool only_reads = false;
 };
 
 /// Client for the durable actor HTTP API. Fails over from member to member.

@@ -263,7 +263,10 @@ void backup_copier::copy_logs(open_backup& to, bool shows_progress) {
   for (std::size_t copied = 0; auto id : all) {
     if (shows_progress)
       status_line.show(share_text("logs", copied++, all.size()));
-    is_removed(map, id) ? copy_last_entries(to, id) : copy_log(to, id, hosts_of(id, map), until);
+    if (is_removed(map, id))
+      copy_last_entries(to, id);
+    else
+      copy_log(to, id, hosts_of(id, map), until);
   }
 }
 

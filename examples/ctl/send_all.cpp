@@ -139,7 +139,10 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
     return job.definition().value();
   }
   job.create(wanted, [&](const send_job::line_adder& add) {
-    args.input.empty() ? add_listed_actors(opts, api, add) : add_input_lines(args.input, add);
+    if (args.input.empty())
+      add_listed_actors(opts, api, add);
+    else
+      add_input_lines(args.input, add);
     std::cerr << fmt::format("This is a new job. Messages that another job sent with its key over {} ago would be "
                              "applied again.\n",
                              duration_text(std::chrono::milliseconds{wanted.key_retention_ms}));
