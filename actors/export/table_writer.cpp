@@ -144,7 +144,12 @@ std::size_t table_writer::define_table(const std::string& name, std::vector<expo
   std::set<std::string> column_names;
   for (auto& each : columns)
     each.name = claim_name(each.name, column_names);
-  tables_.push_back({claim_name(portable_table_name(name), table_names_), std::move(columns)});
+  auto wanted = portable_table_name(name);
+  tables_.push_back({claim_name(wanted, table_names_), std::move(columns)});
+  if (tables_.back().name != wanted)
+    renamed_tables_.push_back(fmt::format("the table of {} is named {}, because another has its name. A report on "
+                                          "{} may now read the wrong one",
+                                          name, tables_.back().name, wanted));
   return tables_.size() - 1;
 }
 
@@ -352,6 +357,7 @@ void table_writer::write(std::size_t table, std::vector<export_value> values) {
 }
 
 void table_writer::finish(backup_report& report) {
+  std::ranges::copy(renamed_tables_, std::back_inserter(report.warnings));
   for (const auto& [text, warning] : warnings_)
     report.warnings.push_back(fmt::format("{}. Cases: {}, such as {}", text, warning.count, warning.example));
   auto warnings = fmt::format("[{}]", join_with(report.warnings, ",", json_string));

@@ -68,6 +68,7 @@ private:
   export_sink& sink_;
   std::vector<export_table> tables_;
   std::set<std::string> table_names_;              ///< In lower case.
+  std::vector<std::string> renamed_tables_;        ///< A warning for each.
   std::map<std::string, actor_table> actor_types_; ///< By name.
   std::uint32_t key_hash_ = any_key;               ///< Of the last row.
   std::map<durable_id, live_rows> actors_;         ///< Those with this key hash.

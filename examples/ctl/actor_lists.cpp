@@ -17,13 +17,6 @@ namespace {
 
 // -- printing actors --------------------------------------------------------------------------------------------------
 
-/// True if `actor send-all` reads the name back unchanged from a line of its own.
-bool is_plain_name(const actor_json& name) {
-  auto text = one_line(name);
-  auto first = text.find_first_not_of(' ');
-  return first != std::string::npos && text[first] != '{' && text[first] != '"';
-}
-
 /// Prints one page after another, because a type may have more actors than fit in memory.
 class actor_printer {
 public:
@@ -52,7 +45,7 @@ public:
 private:
   void print_names(const std::vector<actor_json>& names) const {
     for (const auto& name : names) {
-      if (!opts_.json && is_plain_name(name))
+      if (!opts_.json && why_not_plain_name(one_line(name)) == nullptr)
         std::cout << one_line(name) << '\n';
       else
         std::cout << escaped_json(actor_json{{"name", name}}.dump()) << '\n';
@@ -167,9 +160,9 @@ listed_index read_usable_index(actor_api_client& api, const std::string& type, c
                                   type, name, index.backfill_progress()));
     return index;
   }
-  throw rejection(
-    fmt::format("the type {} has no index \"{}\": {}", type, name,
-                others.empty() ? "declare one with KOMMANDER_INDEX" : "use one of " + join(others, ", ")));
+  throw rejection(fmt::format("the type {} has no index \"{}\": {}", type, name,
+                              others.empty() ? "declare one with KOMMANDER_INDEX, and check that no release retires it"
+                                             : "use one of " + join(others, ", ")));
 }
 
 /// Each value goes as a string, which the node converts to the type of its field.

@@ -108,7 +108,13 @@ comparison compare_replicas(session& cluster, const options& opts, partition_id 
   std::optional<comparison> incomplete;
   for (auto i = 0; i < comparisons_max; ++i) {
     get_status request{{id}, cluster.read(get_leader{id}).leader.id};
-    auto status = cluster.read(request);
+    node_status status;
+    try {
+      status = cluster.read(request);
+    } catch (const command_exit& error) { // the leader has failed, and the other partitions still need their comparison
+      if (error.status != exit_status::unreachable)
+        throw;
+    }
     if (status.partitions.empty())
       break;
     auto commit = status.partitions.front().commit.value();

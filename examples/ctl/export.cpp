@@ -214,7 +214,7 @@ void export_backup(const options& opts) try {
     target = target.parent_path();
   require_new_output(target);
   ::umask(S_IRWXG | S_IRWXO); // an export contains all data
-  catch_interruptions();
+  catch_interruptions(0);     // standard input may have stalled
   // Beside the output, so that a rename can publish it. Nothing has that name until the export is complete.
   scratch_directory scratch{target.parent_path(), target.filename().string() + ".partial"};
   auto unfinished = fs::path{scratch.path()} / "output";
@@ -235,6 +235,10 @@ void export_backup(const options& opts) try {
   print_export(opts, report, *output);
 } catch (const fs::filesystem_error& error) {
   throw rejection(fmt::format("cannot write {}: {}", error.path1().string(), error.code().message()));
+} catch (const command_exit&) {
+  if (is_interrupted) // an interrupted read would look like a truncated backup
+    throw rejection("the export was interrupted, and has written nothing");
+  throw;
 }
 
 } // namespace ctl

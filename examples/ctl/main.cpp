@@ -36,6 +36,9 @@ int main(int argc, char** argv) {
   try {
     auto options = ctl::parse(argc, argv);
     options.run(options);
+    if (auto error = ctl::flush_output())
+      throw ctl::command_exit{ctl::exit_status::outcome_unknown,
+                              "the command has run, but its output is incomplete: " + error.message()};
     return 0;
   } catch (const ctl::command_exit& result) {
     return report(result, wants_json);

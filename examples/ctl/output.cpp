@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -63,6 +64,9 @@ std::vector<std::size_t> widths_of(const table& content, std::size_t width) {
   return result;
 }
 
+/// Of the last write to standard output that has failed.
+std::atomic<int> output_errno{0};
+
 /// Escapes a standard stream. Unbuffered, so threads can share it. Colour codes bypass it and go straight to the file.
 class escaping_buffer final : public std::streambuf {
 public:
@@ -78,7 +82,10 @@ private:
       safe.append(kommander::escaped(rest.substr(0, end))).append(rest.substr(end, 1));
       rest.remove_prefix(std::min(end + 1, rest.size()));
     }
-    return std::fwrite(safe.data(), 1, safe.size(), file_) == safe.size() ? size : 0;
+    if (std::fwrite(safe.data(), 1, safe.size(), file_) == safe.size())
+      return size;
+    record_error();
+    return 0;
   }
 
   int_type overflow(int_type next) override {
@@ -87,7 +94,15 @@ private:
   }
 
   int sync() override {
-    return std::fflush(file_);
+    auto result = std::fflush(file_);
+    if (result != 0)
+      record_error();
+    return result;
+  }
+
+  void record_error() const {
+    if (file_ == stdout)
+      output_errno = errno;
   }
 
   std::FILE* file_;
@@ -107,6 +122,13 @@ void escape_standard_streams() {
   // The streams outlive all static objects, so their buffers are never destroyed.
   std::cout.rdbuf(new escaping_buffer{stdout});
   std::cerr.rdbuf(new escaping_buffer{stderr});
+}
+
+std::error_code flush_output() {
+  std::cout.rdbuf()->pubsync();
+  if (output_errno == EPIPE) // the reader, such as `head`, has had enough
+    return {};
+  return {output_errno, std::generic_category()};
 }
 
 std::string escaped_json(std::string_view json) {

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,9 @@ enum class tone : std::uint8_t { plain, good, warning, bad, faint };
 
 /// Makes `std::cout` and `std::cerr` escape terminal control characters, except newlines and tabs.
 void escape_standard_streams();
+
+/// Flushes standard output. Returns an error if any of it has been lost.
+std::error_code flush_output();
 
 /// Returns equivalent JSON with terminal control characters escaped.
 std::string escaped_json(std::string_view json);
@@ -42,7 +46,8 @@ public:
   }
 
   template <std::unsigned_integral Number>
-  requires(!std::same_as<Number, bool>) value(Number x) // NOLINT: implicit on purpose
+    requires(!std::same_as<Number, bool>)
+  value(Number x) // NOLINT: implicit on purpose
     : text_{std::to_string(x)},
       json_(x) {
     // nop

@@ -11,6 +11,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <future>
 #include <thread>
@@ -28,6 +29,9 @@ constexpr std::size_t batch_messages_per_sender = 16;
 
 /// Allows for the time that a retry takes to reach its actor, and for small steps of this machine's clock.
 constexpr std::int64_t retention_margin_ms = 600'000;
+
+/// Leaves space for the number that each message appends to it.
+constexpr std::size_t job_key_bytes_max = 480;
 
 std::int64_t wall_clock_ms() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
@@ -52,20 +56,29 @@ void add_listed_actors(const options& opts, actor_api_client& api, const send_jo
 
 /// A misread name would create an actor, so anything ambiguous is an error.
 void add_input_line(const std::string& text, std::int64_t line, const send_job::line_adder& add) {
-  auto invalid = [&](const char* rule) {
+  constexpr int depth_max = 1000; // printing a document is recursive
+  auto invalid = [&](const std::string& rule) {
     return wrong_usage(fmt::format("line {} of --from {}. Nothing was sent", line, rule));
   };
   auto first = text.find_first_not_of(" \t");
   if (first == std::string::npos)
     return;
-  if (text.starts_with("\xef\xbb\xbf"))
-    throw invalid("begins with a byte order mark: save the file without it");
-  if (text[first] == '"')
-    throw invalid("begins with a quotation mark: write such a name as {\"name\": …}, as actor list --json does");
-  if (text[first] != '{')
+  if (text[first] != '{') {
+    if (const auto* rule = why_not_plain_name(text))
+      throw invalid(rule);
     return add(line, text, {});
-  auto object = actor_json::parse(text, nullptr, false);
-  auto name = object.is_object() && object.contains("name") ? actor_name_in(object.at("name")) : std::nullopt;
+  }
+  actor_json object;
+  try {
+    object = actor_json::parse(text, [&](int depth, actor_json::parse_event_t, const actor_json&) {
+      if (depth > depth_max)
+        throw invalid(fmt::format("is nested more than {} levels deep", depth_max));
+      return true;
+    });
+  } catch (const actor_json::exception& error) {
+    throw invalid(fmt::format("is not valid JSON: {}", error.what()));
+  }
+  auto name = object.contains("name") ? actor_name_in(object.at("name")) : std::nullopt;
   if (!name || name->empty())
     throw invalid("must be a JSON object with a \"name\"");
   auto has_message = object.contains("message");
@@ -74,19 +87,28 @@ void add_input_line(const std::string& text, std::int64_t line, const send_job::
   add(line, *name, has_message ? object.at("message").dump() : "");
 }
 
-void add_input_lines(const std::string& path, const send_job::line_adder& add) {
+void read_input_lines(const std::string& path, const std::function<void(const std::string&)>& visit) {
   std::ifstream opened;
   if (path != "-")
     opened.open(path, std::ios::binary);
   std::istream& file = path == "-" ? std::cin : opened;
-  std::int64_t line = 0;
   for (std::string text; std::getline(file, text);) {
     if (text.ends_with('\r'))
       text.pop_back();
-    add_input_line(text, ++line, add);
+    visit(text);
   }
   if (!file.eof())
     throw wrong_usage(fmt::format("--from: {} cannot be read: {}", path, std::strerror(errno)));
+}
+
+/// Empty unless the path is a regular file. A query in a pipe rightly has other results once messages are applied.
+std::string digest_of_input(const std::string& path) {
+  std::error_code ignored;
+  if (path == "-" || !std::filesystem::is_regular_file(path, ignored))
+    return {};
+  std::string digest = "0";
+  read_input_lines(path, [&](const std::string& text) { digest = std::to_string(hash64(digest + ' ' + text)); });
+  return digest;
 }
 
 // -- the job ----------------------------------------------------------------------------------------------------------
@@ -114,6 +136,10 @@ void require_same_job(const std::string& path, const job_definition& stored, con
       fmt::format("the job {} sends {} {} to the type {} with the key {}: repeat exactly that to resume "
                   "it, or use a new job file and a new key",
                   path, stored.message, stored.content, stored.type, stored.key));
+  if (!wanted.input_digest.empty() && stored.input_digest != wanted.input_digest)
+    throw wrong_usage(fmt::format("the file in --from is not the one that the job {} has saved: omit --from to resume "
+                                  "the saved list, or use a new job file",
+                                  path));
   if (stored.cluster != wanted.cluster)
     throw rejection(fmt::format("the job {} is from the cluster {}, but this is {}. After a restore, the job's record "
                                 "no longer holds: check which messages the restored actors have, and begin a new job",
@@ -126,12 +152,16 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
   auto content = actor_json::parse(opts.text.empty() ? "{}" : opts.text, nullptr, false);
   if (!content.is_object())
     throw wrong_usage("JSON must be an object with the fields of the message, such as '{\"cents\": 500}'");
+  if (opts.store.idempotency_key.size() > job_key_bytes_max)
+    throw wrong_usage(fmt::format("--idempotency-key has {} bytes, but the maximum is {}: use a shorter one",
+                                  opts.store.idempotency_key.size(), job_key_bytes_max));
   job_definition wanted{opts.actors.type,
                         args.message,
                         content.dump(),
                         opts.store.idempotency_key,
                         api.cluster().read(get_status{{system_partition}}).random_cluster_id,
-                        shortest_key_retention(opts, api)};
+                        shortest_key_retention(opts, api),
+                        digest_of_input(args.input)};
   if (auto stored = job.definition()) {
     require_same_job(args.job_file, *stored, wanted);
     job.lower_key_retention(wanted.key_retention_ms);
@@ -139,10 +169,13 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
     return job.definition().value();
   }
   job.create(wanted, [&](const send_job::line_adder& add) {
+    std::int64_t line = 0;
     if (args.input.empty())
       add_listed_actors(opts, api, add);
     else
-      add_input_lines(args.input, add);
+      read_input_lines(args.input, [&](const std::string& text) { add_input_line(text, ++line, add); });
+    if (job.counts().total == 0) // a later run would resume it, and report success
+      throw wrong_usage("the list has no actors, so no job was saved: check the type, or the command that lists them");
     std::cerr << fmt::format("This is a new job. Messages that another job sent with its key over {} ago would be "
                              "applied again.\n",
                              duration_text(std::chrono::milliseconds{wanted.key_retention_ms}));
@@ -158,7 +191,6 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
 bool take_response(job_message& message, const http_result& response) {
   auto problem = actor_json::parse(response.content, nullptr, false);
   std::string result = problem.is_object() ? problem.value("outcome", "unknown") : "unknown";
-  auto is_invalid = response.status == 400 || response.status == 413;
   message.reason = response.code == "accepted" ? "" : response.reason;
   if (response.ok() || result == "applied") { // with a reason, its workflow has failed
     message.state = message_state::applied;
@@ -169,10 +201,8 @@ bool take_response(job_message& message, const http_result& response) {
   } else if (result == "unknown") {
     message.is_in_doubt = true;
     return false;
-  } else if (is_invalid && !message.is_in_doubt) {
-    message.state = message_state::rejected;
-  } else {
-    return response.status != 503 && response.status != 429; // a suspension or a full disk needs an operator
+  } else { // a suspension, a full disk, or a message that the leader's release does not know needs an operator
+    return response.status != 503 && response.status != 429;
   }
   return true;
 }

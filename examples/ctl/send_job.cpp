@@ -12,7 +12,8 @@ namespace {
 constexpr std::int64_t job_application_id = 0x4b6a6231;
 
 constexpr const char* job_tables = R"(
-  CREATE TABLE job (type TEXT, message TEXT, content TEXT, key TEXT, cluster TEXT, key_retention_ms INTEGER);
+  CREATE TABLE job (type TEXT, message TEXT, content TEXT, key TEXT, cluster TEXT, key_retention_ms INTEGER,
+                    input_digest TEXT);
   CREATE TABLE messages (line INTEGER PRIMARY KEY, actor TEXT, sequence INTEGER, content TEXT,
                          state TEXT DEFAULT 'pending', reason TEXT DEFAULT '', sent_ms INTEGER,
                          UNIQUE (actor, sequence)))";
@@ -52,18 +53,19 @@ std::optional<job_definition> send_job::definition() {
     return std::nullopt;
   if (select_integer(file_, "PRAGMA application_id") != job_application_id)
     throw wrong_usage(fmt::format("--job: {} is a database, but not a job of this release: name a new file", path_));
-  sqlite_statement query{file_, "SELECT type, message, content, key, cluster, key_retention_ms FROM job"};
+  sqlite_statement query{file_, "SELECT type, message, content, key, cluster, key_retention_ms, input_digest FROM job"};
   query.step();
   return job_definition{query.text_at(0), query.text_at(1), query.text_at(2),
-                        query.text_at(3), query.text_at(4), query.integer_at(5).value_or(0)};
+                        query.text_at(3), query.text_at(4), query.integer_at(5).value_or(0),
+                        query.text_at(6)};
 }
 
 void send_job::create(const job_definition& definition, const std::function<void(const line_adder&)>& fill) {
   file_.execute(fmt::format("BEGIN; PRAGMA application_id = {}; {}", job_application_id, job_tables));
-  sqlite_statement header{file_, "INSERT INTO job VALUES (?, ?, ?, ?, ?, ?)"};
+  sqlite_statement header{file_, "INSERT INTO job VALUES (?, ?, ?, ?, ?, ?, ?)"};
   header.bind_text(definition.type).bind_text(definition.message).bind_text(definition.content);
   header.bind_text(definition.key).bind_text(definition.cluster).bind_integer(definition.key_retention_ms);
-  header.step();
+  header.bind_text(definition.input_digest).step();
   sqlite_statement add_name{file_, "INSERT OR IGNORE INTO messages (line, actor, sequence) VALUES (?, ?, 0)"};
   sqlite_statement add_content{file_,
                                "INSERT INTO messages (line, actor, content, sequence) "

@@ -19,6 +19,7 @@ struct job_definition {
   std::string key;
   std::string cluster;               ///< Its random id.
   std::int64_t key_retention_ms = 0; ///< The shortest that a run has seen.
+  std::string input_digest = {};     ///< Empty unless the list is from a file.
 };
 
 enum class message_state : std::uint8_t { pending, applied, rejected, unknown };

@@ -227,6 +227,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
   export_now("all");
   CAF_CHECK_EQUAL(select("all.db", "SELECT group_concat(name) FROM sqlite_master WHERE name NOT LIKE 'kommander%'"),
                   "Specimen_names,specimen,_sqlite_stat,specimen_postings,specimen_names_2");
+  CAF_CHECK(contains(select("all.db", "SELECT warnings FROM kommander_export"), "is named specimen_names_2"));
   CAF_CHECK_EQUAL(select("all.db",
                          "SELECT large, typeof(large), \"order\", quote(actor_2), quote(Actor_3), flag, ratio, "
                          "odd, tint, unixepoch(since), maybe, twice, next, root ->> '$.children[0].weight', "

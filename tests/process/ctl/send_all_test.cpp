@@ -126,13 +126,13 @@ CAF_TEST(the lines of an actor keep their order through a suspension) {
   write_list(lines + R"({"name": "typo", "message": {"txet": "1"}})");
   output_of("kommanderctl actor suspend diary eve");
   auto first = shell(send_all("--from list"));
-  CAF_CHECK(first.status == 1 && first.says("10 messages: 4 applied, 2 rejected, 0 unknown, 4 pending"));
-  CAF_CHECK(first.says("rejected: ann (line 8): no bad news") && first.says("rejected: typo (line 12)"));
+  CAF_CHECK(first.status == 1 && first.says("10 messages: 4 applied, 1 rejected, 0 unknown, 5 pending"));
+  CAF_CHECK(first.says("rejected: ann (line 8): no bad news") && first.says("pending: typo (line 12)"));
   CAF_CHECK(first.says("pending: eve (line 5)") && !first.says("line 7"));
   output_of("kommanderctl actor resume diary eve");
   auto second = shell(send_all("--json"));
   CAF_CHECK(second.says(R"({"state":"rejected","line":9,"name":"eve","reason":"no bad news"})"));
-  CAF_CHECK(second.says(R"({"total":10,"applied":7,"rejected":3,"unknown":0,"pending":0})"));
+  CAF_CHECK(second.says(R"({"total":10,"applied":7,"rejected":2,"unknown":0,"pending":1})"));
   CAF_CHECK_EQUAL(texts_of({"twice", "ann", "eve"}), "x,123,123");
 }
 
@@ -178,7 +178,10 @@ CAF_TEST(mistakes send nothing or stop early) {
   if (skipped(test::missing_program("sqlite3")))
     return;
   start<diary>();
-  for (const auto* line : {"\"quoted\"", "{\"nmae\": \"b\"}", "{\"name\": \"b\", \"text\": \"x\"}", "{"}) {
+  const auto deep =
+    R"({"name": "b", "message": {"text": )" + std::string(200'000, '[') + std::string(200'000, ']') + "}}";
+  for (const auto* line : {"\"quoted\"", "{\"nmae\": \"b\"}", "{\"name\": \"b\", \"text\": \"x\"}", "{", "b\rc",
+                           "NAME  LAST CHANGE  STATE", deep.c_str()}) {
     write_list(fmt::format("a\n{}\n", line));
     CAF_CHECK(ends(2, "line 2", send_all("--from list")));
   }
@@ -187,13 +190,25 @@ CAF_TEST(mistakes send nothing or stop early) {
     ends(2, "--yes", "echo a | kommanderctl actor send-all diary append --from - --job job --idempotency-key k"));
   CAF_CHECK(ends(1, "not a database", send_all("", "list")));
   CAF_CHECK_EQUAL(texts_of({"a"}), "");
-  CAF_CHECK(ends(1, "0 applied, 3 rejected, 0 unknown, 47 pending",
+  CAF_CHECK(ends(1, "0 applied, 0 rejected, 0 unknown, 50 pending",
                  "seq 50 | kommanderctl actor send-all diary apend --from - --job job --idempotency-key k -y "
                  "--parallel 1 --max-failures 3"));
   CAF_CHECK(ends(2, "sends apend", send_all()));
   output_of("echo a | " + send_all("--from -", "restored"));
   select("restored", "UPDATE job SET cluster = 'ab12'");
   CAF_CHECK(ends(1, "from the cluster ab12", send_all("", "restored")));
+}
+
+CAF_TEST(an incomplete or changed list does not end as a success) {
+  start<diary>();
+  CAF_CHECK(ends(2, "has no actors", "true | " + send_all("--from -")));
+  write_list("a\n{\"name\": \"\\ufeffb\"}\n");
+  CAF_CHECK(ends(0, "2 applied", send_all("--from list")));
+  CAF_CHECK(ends(0, "2 applied", send_all("--from list")));
+  write_list("a\nc\n");
+  CAF_CHECK(ends(2, "omit --from", send_all("--from list")));
+  CAF_CHECK(ends(0, "2 applied", "kommanderctl actor list diary | " + send_all("--from -", "listed")));
+  CAF_CHECK(ends(3, "output is incomplete", "(kommanderctl actor list diary > /dev/full)"));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -179,6 +179,10 @@ CAF_TEST(a type has a limited number of indexes with distinct names) {
   CAF_CHECK(says(durable::schema_of(types, {}), "two indexes with the name by_tag"));
   indexes.resize(indexes_max + 1, indexes.front());
   CAF_CHECK(says(durable::schema_of(types, {}), "has 17 indexes, but the maximum is 16"));
+  auto repeated = *indexes.front();
+  repeated.fields = "tags, score, tags";
+  indexes = {&repeated};
+  CAF_CHECK(says(durable::schema_of(types, {}), "names tags twice"));
 }
 
 CAF_TEST(a standalone actor enforces the limits of its indexes) {
