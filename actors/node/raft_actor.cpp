@@ -100,7 +100,9 @@ public:
       [this](const status_request& x) { return status_.on_status_request(x); },
       [this](const get_metrics&) { return status_.on_get_metrics(); },
       [this](const get_settings&) { return redacted_settings(node_.config); },
-      [this](const get_clock&) { return hybrid_clock{shared_.clock, clock()}; },
+      [this](const get_clock&) {
+        return hybrid_clock{shared_.clock, clock()};
+      },
       [this](const get_diagnosis& x) { return delegate(helpers_.diagnosis, x); },
       [this](const get_partition_map&) {
         return node_.links->map() ? without_disks(*node_.links->map()) : partition_map{};

@@ -233,8 +233,8 @@ std::uint64_t total_bytes(const backup_report& report) {
 }
 
 bool are_on_one_disk(const std::string& one, const std::string& other) {
-  struct stat x{};
-  struct stat y{};
+  struct stat x {};
+  struct stat y {};
   return ::stat(one.c_str(), &x) == 0 && ::stat(other.c_str(), &y) == 0 && x.st_dev == y.st_dev;
 }
 

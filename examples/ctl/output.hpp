@@ -46,8 +46,7 @@ public:
   }
 
   template <std::unsigned_integral Number>
-    requires(!std::same_as<Number, bool>)
-  value(Number x) // NOLINT: implicit on purpose
+  requires(!std::same_as<Number, bool>) value(Number x) // NOLINT: implicit on purpose
     : text_{std::to_string(x)},
       json_(x) {
     // nop
