@@ -47,3 +47,7 @@ CAF_TEST(channels and local delivery handle each message once and in order) {
 CAF_TEST(staged messages are handled once and in order) {
   check_model("staging");
 }
+
+CAF_TEST(transactions are atomic and serializable and leave no lock) {
+  check_model("transactions");
+}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | staging]. Default: all.
+# Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | staging | transactions]. Default: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -146,5 +146,21 @@ if [ "${1:-staging}" = staging ]; then
   check_fails "backup, seeded bug QUERY_TIME_IGNORED" staging -DRECEIVER -DBACKUP -DFAULTS=0 -DBUG=QUERY_TIME_IGNORED
   for bug in COPY_IGNORES_HASH FENCE_IGNORED FENCED_ROWS_DROPPED LIMIT_NOT_LOWERED LIMIT_AT_FENCE; do
     check_fails "splits and merges, seeded bug $bug" staging_moves -DBUG=$bug
+  done
+fi
+if [ "${1:-transactions}" = transactions ]; then
+  compiler_options="-O1 -DNOREDUCE"
+  sizes="-m10000 -w22"
+  check "two crossing transactions, one fault" transactions
+  check "participants that only read, one fault" transactions -DWRITES=0
+  check "a backup, one fault" transactions -DBACKUP -DATTEMPTS=1
+  compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
+  for bug in STALE_VOTE COMMIT_BY_ATTEMPT QUERY_WITHOUT_BARRIER CONFIRMATION_WITHOUT_BARRIER QUERY_IGNORES_COMMITTING \
+    DECISION_NOT_INHERITED DECISION_WAITS_FOR_RESUME READ_PAST_LOCK RUN_PAST_LOCK YOUNGER_WAITS; do
+    check_fails "transactions, seeded bug $bug" transactions -DBUG=$bug
+  done
+  check_fails "a condition, seeded bug READER_WITHOUT_LOCK" transactions -DWRITES=0 -DBUG=READER_WITHOUT_LOCK
+  for bug in VOTE_TIME_IGNORED DECISION_TIME_IGNORED CONFIRMATION_TIME_IGNORED; do
+    check_fails "backup, seeded bug $bug" transactions -DBACKUP -DATTEMPTS=1 -DFAULTS=0 -DBUG=$bug
   done
 fi
