@@ -297,38 +297,9 @@ private:
 
 // -- a backup ---------------------------------------------------------------------------------------------------------
 
-/// Copies the partitions as `kommanderctl backup create` does, while requests go on.
 class copied_bank : public bank_cluster {
 public:
-  /// With one replica of each partition, only the durable actors carry the time from one node to another.
-  copied_bank(std::uint64_t seed, bank_stats& run_stats)
-    : bank_cluster{{.partitions = 3,
-                    .seed = seed,
-                    .adjust = [seed](raft_config& config) { config.replication_factor = seed % 4 == 0 ? 0 : 1; }},
-                   6s,
-                   run_stats} {}
-
-  void back_up(const std::string& directory) {
-    network->set_faults({0, 0.1, 0.1, 0ms, 30ms});
-    load(10, 30ms);
-    std::map<partition_id, log_index> copied{{partition_id{}, {}}};
-    for (const auto& each : owners())
-      copied[each.id] = {};
-    for (auto& [partition, index] : copied) {
-      advance_clock(any_of(up()), 1ms * draw(100));
-      load(3, 30ms);
-      index = copy_state_of(partition, directory);
-    }
-    advance_clock(any_of(up()), 1ms * (200 + draw(800)));
-    std::uint64_t time = 0;
-    for (auto number : up())
-      time = std::max(time, must(call(number, get_clock{})).now().milliseconds());
-    load(30, 60ms);
-    run_for(2s); // all clocks pass the time of the backup
-    for (const auto& [partition, index] : copied)
-      copy_log_of(partition, index + 1, time, directory);
-    must(seal_backup(directory, time, must(call(1, get_status{})).machine_name));
-  }
+  copied_bank(std::uint64_t seed, bank_stats& run_stats) : bank_cluster{backup_options_of(seed), 6s, run_stats} {}
 
   /// Archives as `kommanderctl backup follow` does, through splits and merges. Returns some times worth restoring.
   std::vector<std::uint64_t> archive(const std::string& directory) {

@@ -26,6 +26,15 @@ inline std::vector<node_info> restored_members(std::uint64_t count) {
   return members;
 }
 
+/// Returns the options of a cluster whose nodes have restored a backup.
+inline testing::cluster_options restored_options(const backup_source& source, std::size_t nodes, std::uint64_t seed) {
+  auto members = restored_members(nodes);
+  std::vector<wal_factory> logs;
+  for (const auto& member : members)
+    must(restore_offline(logs.emplace_back(memory_wal()), {source, member.id, members}));
+  return {.nodes = nodes, .seed = ~seed, .log = [logs](std::size_t number) { return logs.at(number - 1); }};
+}
+
 class faulty_cluster : public inspected_cluster {
 public:
   using millis = std::chrono::milliseconds;
@@ -46,6 +55,12 @@ public:
       }
     };
     return {.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
+  }
+
+  /// With one replica of each partition, only the durable actors carry the time from one node to another.
+  static testing::cluster_options backup_options_of(std::uint64_t seed) {
+    auto adjust = [seed](raft_config& config) { config.replication_factor = seed % 4 == 0 ? 0 : 1; };
+    return {.partitions = 3, .seed = seed, .adjust = adjust};
   }
 
   std::uint64_t draw(std::uint64_t below) {
@@ -151,6 +166,29 @@ public:
   void await_leaders() {
     for (const auto& each : owners())
       leader_of(each.id);
+  }
+
+  /// Copies the partitions as `kommanderctl backup create` does, while requests go on and the clocks drift apart.
+  void back_up(const std::string& directory) {
+    network->set_faults({0, 0.1, 0.1, 0ms, 30ms});
+    load(10, 30ms);
+    std::map<partition_id, log_index> copied{{partition_id{}, {}}};
+    for (const auto& each : owners())
+      copied[each.id] = {};
+    for (auto& [partition, index] : copied) {
+      advance_clock(any_of(up()), 1ms * draw(100));
+      load(3, 30ms);
+      index = copy_state_of(partition, directory);
+    }
+    advance_clock(any_of(up()), 1ms * (200 + draw(800)));
+    std::uint64_t time = 0;
+    for (auto number : up())
+      time = std::max(time, must(call(number, get_clock{})).now().milliseconds());
+    load(30, 60ms);
+    run_for(2s); // all clocks pass the time of the backup
+    for (const auto& [partition, index] : copied)
+      copy_log_of(partition, index + 1, time, directory);
+    must(seal_backup(directory, time, must(call(1, get_status{})).machine_name));
   }
 
   // The steps of a backup.

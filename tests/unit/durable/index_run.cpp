@@ -86,29 +86,13 @@ public:
     count_changes();
   }
 
-  /// Takes a backup during writes and the backfill of a new index.
-  void back_up(const std::string& directory) {
+  void back_up_during_backfill(const std::string& directory) {
     await_leaders();
     fill(draw(3) == 0 ? 600 : 20);
     crash(1);
     install(1, with_indexes(options()));
     start_node(1);
-    std::map<partition_id, log_index> copied{{partition_id{}, {}}};
-    for (const auto& each : owners())
-      copied[each.id] = {};
-    for (auto& [partition, index] : copied) {
-      load(3, 10ms);
-      index = copy_state_of(partition, directory);
-    }
-    load(static_cast<int>(draw(20)), 20ms);
-    std::uint64_t time = 0;
-    for (auto number : up())
-      time = std::max(time, must(call(number, get_clock{})).now().milliseconds());
-    load(10, 20ms);
-    run_for(2s); // all clocks pass the time of the backup
-    for (const auto& [partition, index] : copied)
-      copy_log_of(partition, index + 1, time, directory);
-    must(seal_backup(directory, time, must(call(1, get_status{})).machine_name));
+    back_up(directory);
     await_requests();
   }
 
@@ -371,16 +355,11 @@ void check_restore(std::uint64_t seed, bank_stats& sum) {
   std::vector<std::string> names;
   {
     searched_items old{without_indexes(searched_items::options()), {.partitions = 3, .seed = seed}, sum};
-    old.back_up(directory.path());
+    old.back_up_during_backfill(directory.path());
     names = old.names;
   }
-  auto members = restored_members(1 + seed % 3);
-  std::vector<wal_factory> logs;
-  for (const auto& member : members)
-    must(restore_offline(logs.emplace_back(memory_wal()), {{directory.path()}, member.id, members}));
-  auto log_of = [&](std::size_t number) { return logs.at(number - 1); };
-  searched_items restored{
-    with_indexes(searched_items::options()), {.nodes = members.size(), .seed = ~seed, .log = log_of}, sum};
+  searched_items restored{with_indexes(searched_items::options()),
+                          restored_options({directory.path()}, 1 + seed % 3, seed), sum};
   restored.names = names;
   restored.check_at_rest(); // it is still paused
   ++sum["restores"];
