@@ -72,6 +72,7 @@ constexpr std::string_view finding_names[] = {
   "release_outdated",
   "report_incomplete",
   "index_blocked",
+  "transaction_stalled",
   "restore_paused",
   "unsafe_member_list",
   "upgrade_not_finalized",

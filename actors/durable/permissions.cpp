@@ -82,6 +82,11 @@ std::optional<failure> check_batch(const caller& sender, const request_batch& ba
         "administer, because this node does not offer it: add it with durable_options::offer");
     if (auto denied = check_message_access(sender, *offer, batch.actor.name, each.key.has_value()))
       return denied;
+    if (each.snapshot_with.size() >= transaction_actors_max)
+      return raw_access_error(sender);
+    for (const auto& name : each.snapshot_with)
+      if (auto denied = check_message_access(sender, *offer, name, each.key.has_value()))
+        return denied;
     if (!each.found_by) // the check of an entry would confirm a guess of the indexed values
       continue;
     const auto& index = each.found_by->index;

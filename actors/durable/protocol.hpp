@@ -92,6 +92,64 @@ struct receipt_check {
 };
 KOMMANDER_FIELDS(receipt_check, sender, receiver, handled)
 
+// -- transactions (transaction/README.md) -----------------------------------------------------------------------------
+
+struct transaction_id {
+  std::uint64_t started_at = 0; ///< Log clock reading at the first attempt. The lower one wins a conflict.
+  std::uint64_t attempt = 0;    ///< Random, and never 0.
+};
+KOMMANDER_FIELDS(transaction_id, started_at, attempt)
+
+/// What has started a transaction. Only an outside request is subject to admission control.
+enum class transaction_origin : std::uint8_t { accepted_work, request, snapshot_read };
+KOMMANDER_OPEN_ENUM(transaction_origin)
+
+/// Runs the enlisted messages of one participant, and locks it. The response is a `vote`.
+struct prepare_request {
+  transaction_id id;
+  durable_id coordinator;
+  durable_id participant;
+  std::vector<packed> messages = {};
+  transaction_origin origin = {};
+  hlc_timestamp time = {}; ///< Later than the coordinator's handler.
+  trace_context trace = {};
+};
+KOMMANDER_FIELDS_AND_TRACE(prepare_request, id, coordinator, participant, messages, origin, time)
+
+enum class vote_kind : std::uint8_t {
+  prepared,
+  rejected,    ///< A handler has failed, or cannot run.
+  conflict,    ///< An older transaction has locked the participant. A retry will soon succeed.
+  unavailable, ///< The participant cannot be reached, or has been locked for long.
+};
+KOMMANDER_OPEN_ENUM(vote_kind)
+
+struct vote {
+  vote_kind kind = vote_kind::unavailable;
+  actor_response response = {}; ///< The error or, for a snapshot read, the result.
+  std::uint64_t intent = 0;     ///< The id of the stored intent. 0 within the coordinator's partition.
+  std::uint64_t size = 0;       ///< Counts towards `transaction_bytes_max`.
+  hlc_timestamp time = {};      ///< Later than the entry with the intent.
+};
+KOMMANDER_FIELDS(vote, kind, response, intent, size, time)
+
+/// Ends an attempt at one participant. The response is an `hlc_timestamp`, which is later than the entry that has done so.
+struct decision {
+  durable_id participant;
+  std::uint64_t attempt = 0;
+  /// The intent to commit, or 0 to abort. The attempt alone would also name the intent of a late, duplicate prepare.
+  std::uint64_t intent = 0;
+  hlc_timestamp time = {}; ///< Later than the coordinator's commit.
+};
+KOMMANDER_FIELDS(decision, participant, attempt, intent, time)
+
+/// The response is true if no intent of the attempt will be committed any longer.
+struct abort_query {
+  durable_id coordinator;
+  std::uint64_t attempt = 0;
+};
+KOMMANDER_FIELDS(abort_query, coordinator, attempt)
+
 // -- bundles ----------------------------------------------------------------------------------------------------------
 
 /// Limits for a bundle. A single item may exceed the byte limit.
@@ -157,8 +215,9 @@ KOMMANDER_FIELDS(metadata_request, key, update)
 
 /// Payload of a `worker_request`, which is routed by the actor's key. Alternatives 1 and 2 are retired. The response to a
 /// `repair_actor` is an `actor_response` with a `repair_result`.
-using host_task = std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push,
-                               bundle, repair_actor, incident, metadata_request, change_poll>;
+using host_task =
+  std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push, bundle,
+               repair_actor, incident, metadata_request, change_poll, prepare_request, decision, abort_query>;
 
 /// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`, and alternative 0 is retired.
 using store_query = std::variant<std::monostate, bytes, bundle>;

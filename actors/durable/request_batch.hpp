@@ -60,8 +60,10 @@ struct actor_request {
   trace_context trace = {};
   /// For the read of a query, which fails with `not_found` unless the actor still has this entry.
   std::optional<index_entry_id> found_by = {};
+  /// For a snapshot read: further actors of this type. The response then has a vector of all results, this actor's first.
+  std::vector<std::string> snapshot_with = {};
 };
-KOMMANDER_FIELDS_AND_TAIL(actor_request, (trace, found_by), message, key)
+KOMMANDER_FIELDS_AND_TAIL(actor_request, (trace, found_by, snapshot_with), message, key)
 
 /// Limits for a request batch. A single request may exceed the byte limit.
 inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;

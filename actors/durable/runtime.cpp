@@ -50,7 +50,8 @@ host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
   auto result = live_;
   for (const auto& [type, gauges] : types_)
-    result.types[type] = {gauges.active, gauges.subscriptions};
+    result.types[type] = {gauges.active,     gauges.subscriptions, gauges.locks,   gauges.commits,
+                          gauges.rejections, gauges.conflicts,     gauges.failures};
   result.newer_states = newer_states_.size();
   if (!newer_states_.empty())
     result.newer_state_sample = newer_states_.begin()->first;
@@ -66,6 +67,7 @@ void host_metrics::add_host(partition_id partition, int delta) {
     live_.unknown_requests.erase(partition);
     live_.backlogs.erase(partition);
     live_.awaiting_rules.erase(partition);
+    live_.stalled_locks.erase(partition);
     std::erase_if(live_.blocked_indexes, [&](const auto& each) { return each.first.second == partition; });
     std::erase_if(newer_states_, [&](const auto& each) { return each.second == partition; });
   }
@@ -77,6 +79,14 @@ void host_metrics::set_blocked_index(partition_id partition, const std::string& 
     live_.blocked_indexes.insert_or_assign({index, partition}, *std::move(error));
   else
     live_.blocked_indexes.erase({index, partition});
+}
+
+void host_metrics::set_stalled_lock(partition_id partition, std::optional<row_error> oldest) {
+  std::scoped_lock lock{mutex_};
+  if (oldest)
+    live_.stalled_locks.insert_or_assign(partition, *std::move(oldest));
+  else
+    live_.stalled_locks.erase(partition);
 }
 
 void host_metrics::clear_blocked_indexes(partition_id partition) {
@@ -131,10 +141,21 @@ void host_metrics::record_newer_state(partition_id partition, const durable_id& 
 }
 
 void host_metrics::adjust_gauges(const std::string& type, type_metrics delta) {
-  if (auto found = types_.find(type); found != types_.end()) {
-    found->second.active += delta.active;
-    found->second.subscriptions += delta.subscriptions;
-  }
+  auto found = types_.find(type);
+  if (found == types_.end())
+    return;
+  auto add = [](std::atomic<std::int64_t>& total, std::int64_t amount) {
+    if (amount != 0)
+      total += amount;
+  };
+  auto& totals = found->second;
+  add(totals.active, delta.active);
+  add(totals.subscriptions, delta.subscriptions);
+  add(totals.locks, delta.locks);
+  add(totals.commits, delta.commits);
+  add(totals.rejections, delta.rejections);
+  add(totals.conflicts, delta.conflicts);
+  add(totals.failures, delta.failures);
 }
 
 void host_metrics::record_handler_failure(const durable_id& actor, const std::string& handler, std::string_view error) {

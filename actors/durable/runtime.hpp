@@ -64,11 +64,17 @@ struct hung_calls {
 /// With this many, a node no longer calls the function.
 inline constexpr std::size_t hung_calls_max = 256;
 
-/// One node's gauges for one actor type.
+/// One node's gauges and counters for one actor type.
 template <class Number>
 struct type_gauges {
   Number active = 0;        ///< Actors with messages in memory or uncommitted changes.
   Number subscriptions = 0; ///< Pairs of an actor and a client that waits for its next change.
+  Number locks = 0;         ///< Actors with an intent.
+  // These only grow. They count the attempts of transactions by how they have ended.
+  Number commits = 0;
+  Number rejections = 0;
+  Number conflicts = 0;
+  Number failures = 0;
 };
 
 using type_metrics = type_gauges<std::int64_t>;
@@ -109,6 +115,7 @@ public:
     std::map<std::string, saturated_share> saturated_types = {}; ///< Their jobs are waiting for handler threads.
     std::set<partition_id> awaiting_rules = {};                  ///< Their hosts wait for `rules_version`.
     std::map<std::pair<std::string, partition_id>, row_error> blocked_indexes = {}; ///< By `full_name`.
+    std::map<partition_id, row_error> stalled_locks = {};                           ///< The oldest of each.
   };
 
   explicit host_metrics(const application& app);
@@ -134,6 +141,8 @@ public:
   /// Without an error, the backfill has advanced again.
   void set_blocked_index(partition_id partition, const std::string& index, std::optional<row_error> error);
   void clear_blocked_indexes(partition_id partition);
+  /// Without a lock, the partition no longer has a stalled one.
+  void set_stalled_lock(partition_id partition, std::optional<row_error> oldest);
   void set_hung_calls(const std::string& effect, hung_calls latest);
   void record_unknown_request(partition_id partition, std::string reason);
 

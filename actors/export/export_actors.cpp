@@ -27,6 +27,11 @@ backup_report export_cut(const export_request& request, export_sink& sink) {
   durable::replayed_backup rows{request, backup.reader, cut};
   durable::table_writer tables{std::move(known), rows, sink};
   rows.scan([&](const row& each) { tables.add(each); });
+  if (cut.report.doubt && rows.aborted_intents() > 0)
+    cut.report.warnings.push_back(
+      fmt::format("{} actors lack their part of a transaction whose commit this salvage may have lost. A restore lists "
+                  "these as dead letters",
+                  rows.aborted_intents()));
   tables.finish(cut.report);
   cut.report.map = without_disks(std::move(cut.report.map));
   return std::move(cut.report);

@@ -130,6 +130,8 @@ replayed_backup::replayed_backup(const export_request& request, const backup_rea
     replay(added, backup, cut, each);
     spill_staging_rows(added);
   }
+  for (auto& [last_hash, each] : partitions_)
+    commit_intents(each);
 }
 
 void replayed_backup::replay(replayed_partition& to, const backup_reader& backup, const backup_cut& cut,
@@ -175,23 +177,56 @@ void replayed_backup::import_file(replayed_partition& to, state_file& from) {
 /// A new processor does the same (rule 15 of ../durable/staging.md). Each message and receipt then has a row of its own.
 void replayed_backup::spill_staging_rows(replayed_partition& to) {
   std::vector<shared_row_id> staged;
-  commit_batch batch;
-  read(to.keys.last, [&](const key_rows& rows) {
-    staged = staging_rows_in(rows, to.keys);
-    if (auto last_batch = rows.get(last_batch_row(to.keys.last).name))
-      batch.id = value_or_throw(decode<std::uint64_t>(last_batch->value));
-  });
-  for (const auto& id : staged) { // one entry each, because the size of an entry's changes is limited
-    batch.previous = std::exchange(batch.id, 1);
-    batch.spills = {spill{id}};
-    entry next{++to.last, {}, {}, entry_kind::command, batch_type, encode(batch)};
-    next.key_hash = to.keys.last;
-    auto result = to.rows->handle(apply_entries{.partition = to.id, .entries = {next}, .version = rules_version});
-    if (result.stop)
-      std::rethrow_exception(result.stop->thrown);
-    if (!result.results.empty())
-      throw replay_error(to.id, std::string{result.results.front().response.view()});
+  read(to.keys.last, [&](const key_rows& rows) { staged = staging_rows_in(rows, to.keys); });
+  for (const auto& id : staged) // one entry each, because the size of an entry's changes is limited
+    apply(to, {.spills = {spill{id}}});
+}
+
+/// A cut has a decision from its coordinator's commit until after that of each participant (../durable/transaction/README.md).
+void replayed_backup::commit_intents(replayed_partition& to) {
+  for (std::optional cursor{row_storage::deadline_cursor{transaction_index_key()}}; cursor;) {
+    row_storage::deadline_page page;
+    read(to.keys.last, [&](const key_rows& rows) {
+      page = dynamic_cast<const row_storage::deadline_reader&>(rows).scan_deadlines(
+        static_cast<std::uint8_t>(due_queue::waits), to.keys, *cursor, steady_time_max);
+    });
+    cursor = page.next;
+    for (const auto& each : page.rows) {
+      auto intent =
+        kind_of(each.name) == row_kind::intent ? decode_row<intent_row>(each.name, each.value) : intent_row{};
+      if (!intent.record)
+        continue;
+      decision_row decided;
+      read(hash_of(intent.coordinator), [&](const key_rows& rows) {
+        actor_rows own{rows, intent.coordinator};
+        auto name = own.name(row_kind::decision, encode_number(intent.transaction.attempt));
+        decided = own.load<decision_row>(name).value_or(decision_row{});
+      });
+      if (std::ranges::count(decided.intents, intent.id, &prepared_intent::intent) == 0) {
+        ++aborted_intents_;
+        continue;
+      }
+      intent.changes.push_back({.name = name_of(row_kind::record, parse_name(each.name).value().actor),
+                                .value = encode(*intent.record),
+                                .listed = intent.record->state.has_value()});
+      apply(to, {.changes = std::move(intent.changes)});
+    }
   }
+}
+
+void replayed_backup::apply(replayed_partition& to, commit_batch batch) {
+  batch.id = 1;
+  read(to.keys.last, [&](const key_rows& rows) {
+    if (auto last_batch = rows.get(last_batch_row(to.keys.last).name))
+      batch.previous = value_or_throw(decode<std::uint64_t>(last_batch->value));
+  });
+  entry next{++to.last, {}, {}, entry_kind::command, batch_type, encode(batch)};
+  next.key_hash = to.keys.last;
+  auto result = to.rows->handle(apply_entries{.partition = to.id, .entries = {next}, .version = rules_version});
+  if (result.stop)
+    std::rethrow_exception(result.stop->thrown);
+  if (!result.results.empty())
+    throw replay_error(to.id, std::string{result.results.front().response.view()});
 }
 
 void replayed_backup::scan(const std::function<void(const row&)>& visit) {

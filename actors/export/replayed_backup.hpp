@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 
+#include "actors/durable/protocol.hpp"
 #include "actors/offline/backup_reader.hpp"
 #include "actors/store/partition_store.hpp"
 #include "kommander/export.hpp"
@@ -24,7 +25,7 @@ T value_or_throw(failure_or<T> result) {
 /// Its functions throw `failure`, or the errors of the store.
 class replayed_backup {
 public:
-  /// Replays the partitions, and spills their staging rows.
+  /// Replays the partitions, spills their staging rows, and resolves their intents.
   replayed_backup(const export_request& request, const backup_reader& backup, const backup_cut& cut);
 
   /// Visits each row once, by key hash and then by name. During a split or merge, it skips the copy that the map does not own.
@@ -32,6 +33,11 @@ public:
 
   /// Calls `reader` with the rows of a key hash, unless no partition owns it.
   void read(std::uint32_t key_hash, const std::function<void(const key_rows&)>& reader) const;
+
+  /// Returns the number of intents with changes whose coordinator has no commit in the backup.
+  [[nodiscard]] std::size_t aborted_intents() const noexcept {
+    return aborted_intents_;
+  }
 
 private:
   struct replayed_partition {
@@ -44,6 +50,8 @@ private:
   void replay(replayed_partition& to, const backup_reader& backup, const backup_cut& cut, const backup_partition& from);
   void import_file(replayed_partition& to, state_file& from);
   void spill_staging_rows(replayed_partition& to);
+  void commit_intents(replayed_partition& to);
+  void apply(replayed_partition& to, commit_batch batch);
   void on_progress(std::string_view step, std::uint64_t size);
 
   const export_request& request_;
@@ -51,6 +59,7 @@ private:
   std::map<std::uint32_t, replayed_partition> partitions_; ///< By their last key hash.
   std::uint64_t done_bytes_ = 0;                           ///< Of the current step.
   std::uint64_t total_bytes_ = 0;
+  std::size_t aborted_intents_ = 0;
 };
 
 } // namespace kommander::durable

@@ -77,6 +77,7 @@ nav:
       - Durable actors:
           - include/reference/durable-actors.md
           - include/reference/durable-messages.md
+          - include/reference/durable-transactions.md
           - include/reference/durable-indexes.md
           - include/reference/durable-effects.md
           - include/reference/durable-workflows.md
@@ -171,6 +172,7 @@ nav:
           - actors/durable/processor.md
           - actors/durable/staging.md
           - actors/durable/index/README.md
+          - actors/durable/transaction/README.md
           - actors/durable/client/README.md
       - Write-ahead log:
           - wal/README.md

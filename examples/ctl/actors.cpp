@@ -35,7 +35,9 @@ void print_item(const std::string& section, const view_json& item) {
   auto has_content = item.at("content_error") == "" && (is_row || !item.at("content").is_null());
   std::cout << " " << (is_history ? time(" ", "time_ms") : "") << (is_row ? data("key") + ":" : part(" ", "name", ":"))
             << part(" ", "message") << (has_content ? data("content") : "")
-            << peer(is_history || section == "waiting_asks" || section == "promises" ? " from " : " to ", item)
+            << peer(is_history || section == "waiting_asks" || section == "promises" || section == "locks" ? " from "
+                                                                                                           : " to ",
+                    item)
             << part(" (", "status", ")") << part("\n    omitted:  ", "content_error")
             << part("\n    reason:   ", "error");
   if (is_history)

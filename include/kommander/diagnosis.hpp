@@ -264,6 +264,7 @@ enum class finding_code : std::uint8_t {
   release_outdated,       ///< A node meets requests or states of a newer release.
   report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
   index_blocked,          ///< The backfill of an index cannot get past an actor.
+  transaction_stalled,    ///< A transaction has kept an actor locked for 30 s.
   restore_paused,         ///< Restored durable actors wait for `kommanderctl backup resume`.
   unsafe_member_list,     ///< With empty disks, some members would bootstrap a second cluster without the others.
   upgrade_not_finalized,  ///< All members have a new release, and the cluster waits for `finalize_upgrade`.

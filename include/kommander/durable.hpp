@@ -102,6 +102,10 @@ inline constexpr std::size_t index_value_bytes_max = 1024;
 inline constexpr std::size_t index_entries_max = 256;
 /// Maximum total size of those entries. Each also holds the actor's type and name, and takes 44 further bytes.
 inline constexpr std::size_t index_entries_bytes_max = std::size_t{32} << 10;
+/// Maximum number of actors in a transaction or a snapshot read, including the one that starts it.
+inline constexpr std::size_t transaction_actors_max = 32;
+/// Maximum size of a transaction: its enlisted messages, and the states and all output of the actors that it changes.
+inline constexpr std::size_t transaction_bytes_max = std::size_t{3} << 19;
 
 // -- within a handler -------------------------------------------------------------------------------------------------
 
@@ -225,16 +229,12 @@ public:
   using promise_base::abandon;
 
   /// Responds with a value of up to `durable_message_bytes_max` bytes.
-  void deliver(const std::conditional_t<std::is_void_v<T>, std::monostate, T>& value)
-    requires(!std::is_void_v<T>)
-  {
+  void deliver(const std::conditional_t<std::is_void_v<T>, std::monostate, T>& value) requires(!std::is_void_v<T>) {
     settle(status::success, detail::encode_trimmed(value));
   }
 
   /// Responds without a value.
-  void deliver()
-    requires std::is_void_v<T>
-  {
+  void deliver() requires std::is_void_v<T> {
     settle(status::success, {});
   }
 
@@ -341,6 +341,22 @@ public:
   template <class T, class Message>
   void ask(const ref<T>& to, const Message& message) {
     ask<T>(to.name, message);
+  }
+
+  /// Enlists a message in a transaction with this handler (include/reference/durable-transactions.md). After this handler
+  /// has returned, the receiver's runs, and both commit or neither does. If it throws, this handler fails with its error.
+  /// Its result is discarded, and a `const` one is a condition. Throws within an enlisted handler, for this actor itself,
+  /// and beyond `transaction_actors_max` or `transaction_bytes_max`.
+  template <class T, class Message>
+  void transact(std::string_view name, const Message& message) {
+    if constexpr (detail::check_message<T, Message>())
+      current().transact({detail::name_of<T>(), std::string{name}}, detail::pack(message));
+  }
+
+  /// Enlists a message to the referenced actor.
+  template <class T, class Message>
+  void transact(const ref<T>& to, const Message& message) {
+    transact<T>(to.name, message);
   }
 
   /// Creates the promise for the current request. The handler must return it, and either settle it or keep it in the
@@ -549,7 +565,7 @@ private:
   friend class durable_client;
 
   template <class Value>
-  index_condition with_bound(std::optional<std::string> detail::index_range::* bound, const Value& value) const {
+  index_condition with_bound(std::optional<std::string> detail::index_range::*bound, const Value& value) const {
     static_assert(!std::is_void_v<Key>, "each field of the index already has a value: leave out the last one");
     auto copy = *this;
     if constexpr (!std::is_void_v<Key>)
@@ -677,7 +693,7 @@ struct show_actor {
 
 /// A message, timer or effect that a handler has started.
 struct actor_output {
-  std::string kind;                    ///< "send", "ask", "timer" or "effect".
+  std::string kind;                    ///< "send", "ask", "timer", "effect" or "transact".
   std::string message;                 ///< Type name of the message or effect.
   std::optional<durable_id> peer = {}; ///< The receiver of a message.
 };
@@ -705,7 +721,7 @@ struct actor_item {
 
 /// A page of one kind of item.
 struct actor_section {
-  /// "suspensions", "dead_letters", "effects", "asks", "promises", "waiting_asks", "outbox", "timers", "history", or
+  /// "suspensions", "locks", "dead_letters", "effects", "asks", "promises", "waiting_asks", "outbox", "timers", "history", or
   /// "table:" and a field name. The section "messages" has the default value of each message, and is returned only on request.
   std::string name;
   std::vector<actor_item> items = {};   ///< The history starts with its newest entry, and a table with its lowest key.
@@ -1173,6 +1189,15 @@ public:
   template <class T, class Read, class Value = detail::query_value<T, Read>>
   durable_query<std::vector<actor_result<Value>>> read_all(std::vector<std::string> names, const Read& read) const {
     detail::query_plan plan{.type = detail::name_of<T>(), .names = std::move(names)};
+    return {prepare(with_read<T>(std::move(plan), read)), results_of<Value>};
+  }
+
+  /// Like `read_all`, but all results are from one instant, so they show each transaction wholly or not at all. It takes up to
+  /// `transaction_actors_max` distinct names, and briefly locks their actors. The query fails if any read does.
+  template <class T, class Read, class Value = detail::query_value<T, Read>>
+  durable_query<std::vector<actor_result<Value>>> read_snapshot(std::vector<std::string> names,
+                                                                const Read& read) const {
+    detail::query_plan plan{.type = detail::name_of<T>(), .names = std::move(names), .is_snapshot = true};
     return {prepare(with_read<T>(std::move(plan), read)), results_of<Value>};
   }
 

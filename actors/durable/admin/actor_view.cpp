@@ -14,7 +14,7 @@ namespace {
 
 /// These rows outlive `destroy` and still take effect, so they keep their actor visible.
 constexpr row_kind kinds_without_state[] = {row_kind::dead_letter, row_kind::effect, row_kind::outbox,
-                                            row_kind::waiting_ask};
+                                            row_kind::waiting_ask, row_kind::intent};
 
 /// Asks and envelopes are numbered by the log clock. Rules version 1 used a counter, which gives 0.
 millis time_of_number(std::uint64_t number) {
@@ -52,6 +52,7 @@ struct item_builder {
       item.problem = problem_id_of(stored.name, fingerprint_of(name.kind, stored.value));
     switch (name.kind) {
       case row_kind::suspension: read<incident>(); break;
+      case row_kind::intent: read<intent_row>(); break;
       case row_kind::dead_letter: read<dead_letter>(); break;
       case row_kind::effect: read<effect_row>(); break;
       case row_kind::ask: read<ask_row>(); break;
@@ -88,6 +89,14 @@ struct item_builder {
   void add(const incident& x) {
     item.name = "actor";
     std::tie(item.message, item.error, item.time) = std::tie(x.handler, x.reason, x.time);
+  }
+
+  void add(const intent_row& x) {
+    if (!x.messages.empty())
+      set_message(x.messages.front(), name.actor);
+    item.peer = x.coordinator;
+    item.time = time_of_number(x.prepared_at);
+    item.status = x.record ? "prepared" : "only read";
   }
 
   void add(const dead_letter& x) {
@@ -170,7 +179,7 @@ struct item_builder {
       std::tie(x.sender, x.reason, x.count, x.time, x.trace_id, x.outputs.total);
     for (const auto& each : x.outputs.first)
       item.outputs.push_back(
-        {enumerator_name(each.kind, {"send", "ask", "timer", "effect"}), each.message, each.receiver});
+        {enumerator_name(each.kind, {"send", "ask", "timer", "effect", "transact"}), each.message, each.receiver});
   }
 };
 
@@ -380,11 +389,11 @@ failure_or<actor_details> read_actor_view(const application& app, const key_rows
   if (auto suspension = rows.get(name_of(row_kind::suspension, actor)))
     found.suspension = item_builder{app, *suspension, 0}.build().error;
 
-  std::vector<section_source> sources{{"suspensions", row_kind::suspension}, {"dead_letters", row_kind::dead_letter},
-                                      {"effects", row_kind::effect},         {"asks", row_kind::ask, incarnation},
-                                      {"promises", row_kind::promise},       {"waiting_asks", row_kind::waiting_ask},
-                                      {"outbox", row_kind::outbox},          {"timers", row_kind::timer, incarnation},
-                                      {"history", row_kind::history}};
+  std::vector<section_source> sources{{"suspensions", row_kind::suspension},    {"locks", row_kind::intent},
+                                      {"dead_letters", row_kind::dead_letter},  {"effects", row_kind::effect},
+                                      {"asks", row_kind::ask, incarnation},     {"promises", row_kind::promise},
+                                      {"waiting_asks", row_kind::waiting_ask},  {"outbox", row_kind::outbox},
+                                      {"timers", row_kind::timer, incarnation}, {"history", row_kind::history}};
   for (const auto& each : *tables)
     sources.push_back({"table:" + each.name, row_kind::table, encode_number(each.head.number), &each});
   auto bytes_max = inspection_page_bytes / (request.section.empty() ? sources.size() : 1);

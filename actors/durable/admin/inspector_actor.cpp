@@ -441,20 +441,27 @@ private:
           status::proposal_timeout, "not all partitions have responded within " + std::to_string(timeout_.count())
                                       + " ms: look at the findings, or use a longer timeout"});
       ++state->inflight;
-      using response = typename Scan::response_type;
-      query_store<response>(next->keys.first, next->body, state->end,
-                            [this, state, sent = *next](failure_or<response> found) {
-                              --state->inflight;
-                              if (!state->finish)
-                                return;
-                              if (!found)
-                                return std::exchange(state->finish, nullptr)(found.error());
-                              state->scan.on_response(sent, std::move(found).value());
-                              advance(state);
-                            });
+      if (next->delay > millis{0})
+        delayed_send(this, next->delay, local_task{[this, state, sent = *next] { send_query(state, sent); }});
+      else
+        send_query(state, *next);
     }
     if (state->inflight == 0)
       std::exchange(state->finish, nullptr)(&state->scan);
+  }
+
+  template <class Scan>
+  void send_query(const std::shared_ptr<running_scan<Scan>>& state, const scan_query& sent) {
+    using response = typename Scan::response_type;
+    query_store<response>(sent.keys.first, sent.body, state->end, [this, state, sent](failure_or<response> found) {
+      --state->inflight;
+      if (!state->finish)
+        return;
+      if (!found)
+        return std::exchange(state->finish, nullptr)(found.error());
+      state->scan.on_response(sent, std::move(found).value());
+      advance(state);
+    });
   }
 
   // -- the cluster ----------------------------------------------------------------------------------------------------

@@ -99,7 +99,8 @@ std::optional<row_change> redact_history(const row& stored) {
 
 std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
   auto has_responses = kind_of(name) == row_kind::receipts || kind_of(name) == row_kind::receipt;
-  if (has_responses || is_staging_row(name)) {
+  auto is_transaction = kind_of(name) == row_kind::intent || kind_of(name) == row_kind::decision;
+  if (has_responses || is_transaction || is_staging_row(name)) {
     auto stored = rows.get(name);
     return stored ? hash64(unpack_guarded(stored->value).content.view()) : 0;
   }

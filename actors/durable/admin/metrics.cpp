@@ -49,6 +49,23 @@ metric_table empty_workflow_table() {
            {"oldest_promise_seconds", "Age of the oldest pending promise, updated at least once a minute."}}};
 }
 
+/// Has a row only for the types that have taken part in a transaction on this node.
+metric_table make_transaction_table(const host_metrics::snapshot& live) {
+  metric_table table{"transaction",
+                     "type",
+                     {{"locks", "Actors that are locked by a transaction of another partition."},
+                      {"commits_total", "Transactions that an actor of this type has started and committed."},
+                      {"rejections_total", "Transactions that a participant has rejected."},
+                      {"conflicts_total", "Attempts that were aborted by a conflict, and retried."},
+                      {"failures_total", "Attempts that have met an unavailable participant, or too many conflicts."}}};
+  for (const auto& [type, each] : live.types) {
+    auto values = {each.locks, each.commits, each.rejections, each.conflicts, each.failures};
+    if (std::ranges::max(values) > 0)
+      table.rows.push_back({type, {values.begin(), values.end()}});
+  }
+  return table;
+}
+
 metric_row make_metric_row(const type_counts& stored, const type_metrics& live) {
   auto as_doubles = [](auto... values) { return std::vector<double>{static_cast<double>(values)...}; };
   return {stored.type, as_doubles(stored.actors, live.active, live.subscriptions, stored.outbox,
@@ -347,6 +364,17 @@ void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reporte
   }
 }
 
+void add_stalled_locks(const host_metrics::snapshot& live, std::vector<reported_problem>& to) {
+  if (live.stalled_locks.empty())
+    return;
+  const auto& sample = live.stalled_locks.begin()->second;
+  add_problem(to, finding_code::transaction_stalled, "Locked actors",
+              "They have served nothing for over 30 s. For example, " + sample.text + ".",
+              "Resolve other findings, so that the partition of the latter actor has a leader and its "
+              "handlers return. The locks then end by themselves.",
+              sample.actor);
+}
+
 row_error describe_dead_letter(const durable_id& owner, const dead_letter& dead) {
   const auto& message = dead.message.type;
   auto what =
@@ -423,6 +451,7 @@ application_report build_report(const application& app, const host_metrics::snap
   add_unfinished_upgrade(live, report.problems);
   add_outdated_release(live, now, report.problems);
   add_blocked_indexes(live, report.problems);
+  add_stalled_locks(live, report.problems);
   for (const auto& [type, failed] : live.handler_failures) {
     if (now - failed.at >= handler_failure_window)
       continue;
@@ -461,6 +490,8 @@ application_report build_report(const application& app, const host_metrics::snap
   }
   if (!workflows.rows.empty())
     report.tables.push_back(std::move(workflows));
+  if (auto transactions = make_transaction_table(live); !transactions.rows.empty())
+    report.tables.push_back(std::move(transactions));
   return report;
 }
 

@@ -13,8 +13,13 @@ void page_scan::on_response(const scan_query& sent, list_response found) {
 }
 
 std::optional<scan_query> index_scan::next() {
+  constexpr millis intent_poll_interval{5};
   auto request = next_query();
-  return request ? std::optional{scan_query{{request->first_hash, request->last_hash}, *request}} : std::nullopt;
+  if (!request)
+    return std::nullopt;
+  auto awaits_intents = request->intents_until != 0 && request->intents_until != UINT64_MAX;
+  return scan_query{
+    {request->first_hash, request->last_hash}, *request, awaits_intents ? intent_poll_interval : millis{0}};
 }
 
 void index_scan::on_response(const scan_query& sent, index_response found) {

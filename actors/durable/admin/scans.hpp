@@ -14,6 +14,7 @@ namespace kommander::durable {
 struct scan_query {
   hash_range keys;
   inspection_query body;
+  millis delay = {}; ///< For a query that repeats until the partition has a result.
 };
 
 /// Collects the first page of listed rows across the cluster.

@@ -65,6 +65,8 @@ bool batcher_core::add(const durable_id& actor, actor_request request, request_c
   auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
               + (request.key ? request.key->size() : 0) + (request.trace ? sizeof request.trace : 0)
               + (request.found_by ? request.found_by->position.size() : 0);
+  for (const auto& name : request.snapshot_with)
+    size += name.size();
   auto known = queues_.find(actor);
   auto is_backlogged = known != queues_.end() && known->second.requests.size() >= backlogged_requests_min;
   auto key_hash = known != queues_.end() ? known->second.key_hash : hash_of(actor);

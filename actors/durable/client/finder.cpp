@@ -93,6 +93,8 @@ public:
       return finish(allowed.error());
     if (plan_.range)
       return search();
+    if (plan_.is_snapshot && plan_.names.size() > 1)
+      return read_snapshot();
     if (plan_.names.size() > inspection_page_max)
       return finish(invalid_argument(fmt::format("read_all has {} names, but the maximum is {}: divide them",
                                                  plan_.names.size(), inspection_page_max)));
@@ -124,6 +126,29 @@ private:
       finish(std::move(rows_));
   }
 
+  /// The first actor coordinates.
+  void read_snapshot() {
+    rows_.names = std::move(plan_.names);
+    if (rows_.names.size() > transaction_actors_max)
+      return finish(invalid_argument(fmt::format("read_snapshot has {} names, but the maximum is {}: read fewer, or "
+                                                 "export a backup",
+                                                 rows_.names.size(), transaction_actors_max)));
+    actor_request request{.message = *plan_.read, .snapshot_with = {rows_.names.begin() + 1, rows_.names.end()}};
+    send_together(
+      through_.batcher, {{durable_id{plan_.type, rows_.names.front()}, std::move(request)}}, plan_.schema,
+      [self = shared_from_this()](const std::vector<failure_or<bytes>>& one) { self->on_snapshot(one.front()); });
+  }
+
+  void on_snapshot(const failure_or<bytes>& response) {
+    auto results = response ? decode<std::vector<bytes>>(*response) : response.error();
+    if (!results)
+      return finish(results.error());
+    if (results->size() != rows_.names.size())
+      return finish(failure{status::errored, "the leader's response does not have a result for each actor"});
+    rows_.results.assign(results->begin(), results->end());
+    finish(std::move(rows_));
+  }
+
   /// `positions` is empty if the names are not from an index.
   void read(const std::vector<std::string>& positions) {
     std::vector<std::pair<durable_id, actor_request>> requests;
@@ -144,6 +169,8 @@ private:
       auto code = results[i] ? status::success : results[i].error().code;
       // These concern the caller, and would be the same for every actor of an index.
       if (plan_.range && (code == status::unauthorized || code == status::schema_conflict))
+        return finish(results[i].error());
+      if (plan_.is_snapshot && !results[i])
         return finish(results[i].error());
       if (plan_.range && code == status::not_found)
         continue;

@@ -75,7 +75,7 @@ void handler_invoker::dispatch_effect(const std::string& row, effect_row effect,
 }
 
 void handler_invoker::record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions) {
-  if (!post_commit_.permit)
+  if (!post_commit_.permit && participation_ != participation::remote)
     post_commit_.permit = context_.app->effect_dispatch->try_enter();
   if (!post_commit_.permit) {
     effect.is_dispatched = false;

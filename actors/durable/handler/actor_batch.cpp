@@ -84,14 +84,30 @@ private:
   std::uint64_t version_;
 };
 
+batch_outcome run_within_limit(const host_context& context, const key_rows& stored, const batch_job& job,
+                               const actor_record& record) {
+  for (run_limit limit;;) {
+    try {
+      actor_rows rows{stored, job.actor};
+      return actor_batch{context, rows, job, record, limit}.run();
+    } catch (const run_limit& lower) {
+      require_invariant(lower.inputs < limit.inputs || lower.handlers < limit.handlers,
+                        "a run that starts over is shorter");
+      limit = lower;
+    }
+  }
+}
+
 } // namespace
 
-actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record)
+actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record,
+                         run_limit limit)
   : context_{context},
     job_{job},
     rows_{rows},
     record_{std::move(record)},
-    handlers_{context, rows_, record_, outcome_.post_commit, job.indexes.get()} {
+    handlers_{context, rows_, record_, outcome_.post_commit, job.indexes.get()},
+    limit_{limit} {
   if (record_.version == 0)
     record_.keep_until = started_at_ + record_retention;
 }
@@ -102,8 +118,9 @@ batch_outcome actor_batch::run() {
   };
   outcome_.stamp_before = stamp();
   auto before = record_;
-  for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
-    outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, *next->content));
+  for (std::size_t i = 0; i < std::min(job_.inputs.size(), limit_.inputs) && !is_full(); ++i)
+    outcome_.results.push_back(
+      std::visit([this](const auto& input) { return handle(input); }, *job_.inputs[i].content));
   handlers_.unload();
   outcome_.stamp_after = stamp();
   outcome_.is_suspended = record_.is_suspended;
@@ -137,6 +154,8 @@ millis actor_batch::now() const {
 }
 
 bool actor_batch::is_full(std::size_t more) const noexcept {
+  if (handler_runs_ >= limit_.handlers)
+    return true;
   return outcome_.duration > batch_time_max || rows_.size() + outcome_.size + more >= run_bytes_target;
 }
 
@@ -157,7 +176,11 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
   auto version = record_.state_version;
   auto& measured = context_.counters->operations->of(rows_.actor().type, message.type, static_cast<int>(outcome.kind));
   auto start = std::chrono::steady_clock::now();
-  auto result = handlers_.run(message, sender, outcome, admission);
+  auto verdict = find_verdict(message);
+  auto result = verdict ? *verdict : handlers_.run(message, sender, outcome, admission);
+  if (!verdict && is_applied(result))
+    begin_transaction(source, message, sender, result);
+  ++handler_runs_;
   measured.handler_runs.at(static_cast<std::size_t>(source))
     .record(outcome_of_run(result),
             std::chrono::round<std::chrono::microseconds>(std::chrono::steady_clock::now() - start));
@@ -208,8 +231,7 @@ batch_outcome run_batch(const host_context& context, const batch_job& job) {
     loaded = read_record(context, job.actor);
   const auto& record = (job.cached ? job.cached : loaded)->record;
   transient_rows stored{context, job, record.version};
-  actor_rows rows{stored, job.actor};
-  auto outcome = actor_batch{context, rows, job, record}.run();
+  auto outcome = run_within_limit(context, stored, job, record);
   outcome.memory_bytes = outcome.size + (record.state ? record.state->size() : 0);
   for (const auto& result : outcome.results)
     if (const auto* batch = std::get_if<request_batch_result>(&result))

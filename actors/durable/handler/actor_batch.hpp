@@ -3,6 +3,7 @@
 
 #include "actors/durable/handler/handler_invoker.hpp"
 #include "actors/durable/storage/receipts.hpp"
+#include "actors/durable/transaction/lock_table.hpp"
 
 namespace kommander::durable {
 
@@ -28,9 +29,19 @@ struct backfill_task {
   durable_id actor = {};
 };
 
+struct prepare_input {
+  prepare_request content;
+  bool is_local = false; ///< True if this processor coordinates the attempt. The changes then wait in memory.
+};
+
+struct decision_input {
+  decision content;
+  bool is_in_doubt = false; ///< True for an abort that is only presumed, although a salvage may have lost a commit.
+};
+
 using actor_input = std::variant<request_batch, inbox_input, local_messages, due_row, effect_result, resolve_request,
-                                 repair_actor, incident, backfill_task>;
-using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response>;
+                                 repair_actor, incident, backfill_task, prepare_input, decision_input>;
+using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response, vote>;
 
 inline bool is_repair(const actor_input& input, repair_kind kind) {
   return std::holds_alternative<repair_actor>(input) && std::get<repair_actor>(input).kind == kind;
@@ -48,6 +59,25 @@ struct job_input {
   receipt_lookup known = {}; ///< For a request batch.
 };
 
+/// What a handler has asked for. Its run commits only if all participants are prepared.
+struct transaction_request {
+  std::vector<enlistment> enlisted;
+  transaction_origin origin = {};
+  bytes subject = {};  ///< Identifies the handler's input; see `transaction_verdict`.
+  bytes response = {}; ///< For a snapshot read, the coordinator's own result.
+  trace_context trace = {};
+  bool has_stored_message = false; ///< True if the outbox had an earlier message for a participant.
+  std::optional<actor_response> blocked =
+    {}; ///< Set if such a message is blocked, so that a retry would not help soon.
+};
+
+/// The result of a transaction that has not committed, or of a snapshot read. When its input runs again, this takes the place
+/// of the handler, and so becomes a response, a bounce or a failed timer in the usual way.
+struct transaction_verdict {
+  bytes subject;
+  actor_response response;
+};
+
 /// Everything that a batch needs from its host's state, as of its start.
 struct batch_job {
   durable_id actor;
@@ -61,6 +91,7 @@ struct batch_job {
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
   index_catalog_ptr indexes;
+  std::optional<transaction_verdict> verdict; ///< For the first input.
   millis host_started_at = {};
   std::set<std::string> running_effects; ///< The `due_row` inputs whose attempt is still with the executor.
   bool follows_fence = false;            ///< True if a fenced batch of this actor may still be running.
@@ -87,6 +118,9 @@ struct batch_outcome {
   std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
   bool is_suspended = false;                       ///< Of the actor, after this batch.
   std::vector<span_ptr> spans = {}; ///< They stay open until the host knows whether the batch has committed.
+  std::shared_ptr<transaction_request> transaction = {}; ///< Set if its only handler has started one.
+  std::shared_ptr<actor_lock> lock = {};                 ///< Set if it stores an intent.
+  bool unlocks = false;                                  ///< True if it removes one.
 
   [[nodiscard]] bool has_changes() const noexcept {
     return record || !receipts.empty();
@@ -100,10 +134,18 @@ struct batch_outcome {
 /// Handles inputs from the front until the changes are large. Throws on a disk error.
 batch_outcome run_batch(const host_context& context, const batch_job& job);
 
+/// Where a run must end. A transaction must be the first handler of the first input, so a later one throws this, and the run
+/// starts over.
+struct run_limit {
+  std::size_t inputs = SIZE_MAX;
+  std::size_t handlers = SIZE_MAX;
+};
+
 /// Implements `run_batch`, with one source file per kind of input.
 class actor_batch {
 public:
-  actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record);
+  actor_batch(const host_context& context, actor_rows& rows, const batch_job& job, actor_record record,
+              run_limit limit = {});
 
   batch_outcome run();
 
@@ -133,7 +175,8 @@ private:
   actor_response reread(const actor_request& request, const subscription_request& wait);
   actor_response try_continuation(actor_response response);
   actor_response deduplicate_and_run(const actor_request& request);
-  bool is_outbox_full();
+  /// Returns the response for a request that must wait until the outbox has space. Unset if it has.
+  std::optional<actor_response> check_outbox();
   actor_response admit(const actor_request& request);
 
   // inbox_dedup.cpp
@@ -197,6 +240,22 @@ private:
   /// Returns the response to a query's read that must not run. Unset if the actor still has the entry.
   [[nodiscard]] std::optional<actor_response> check_index_entry(const index_entry_id& entry) const;
 
+  // transactions.cpp
+  actor_response read_snapshot(const actor_request& request);
+  [[nodiscard]] bytes subject_of(const packed& message) const;
+  /// Returns the response that takes the place of this handler, if any.
+  [[nodiscard]] std::optional<actor_response> find_verdict(const packed& message) const;
+  /// Starts a transaction if the handler that has just succeeded needs one.
+  void begin_transaction(history_source source, const packed& message, const std::optional<durable_id>& sender,
+                         const actor_response& result);
+  void check_earlier_messages(transaction_request& started, const std::optional<durable_id>& sender) const;
+  input_result handle(const prepare_input& input);
+  vote run_enlisted(const prepare_request& request);
+  void store_intent(const prepare_request& request, const actor_record& before, vote& cast);
+  input_result handle(const decision_input& input);
+  void commit_intent(intent_row intent);
+  void list_intent_in_doubt(intent_row intent);
+
   // history.cpp
   void record_input(history_source source, const packed& message, const std::optional<durable_id>& sender,
                     const call_outcome& outcome, const actor_response& result);
@@ -227,7 +286,10 @@ private:
   batch_outcome outcome_;
   actor_record record_;
   handler_invoker handlers_;
+  run_limit limit_;
+  std::size_t handler_runs_ = 0;
   const repair_actor* repair_ = nullptr;
+  const std::vector<std::string>* snapshot_with_ = nullptr; ///< Set during a snapshot read.
   bool is_serving_ask_ = false;
   bool is_outbox_counted_ = false;
   std::optional<std::string> last_dead_letter_reason_; ///< Tells a retry that it has failed again.

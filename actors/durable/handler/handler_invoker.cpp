@@ -100,6 +100,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   admission_ = admission;
   congestion_.reset();
   outputs_ = {};
+  enlisted_ = {};
   traced_outputs_ = 0;
   new_promise_ = 0;
   early_response_.reset();
@@ -304,7 +305,7 @@ void handler_invoker::ask(durable_id to, packed message) {
             wait_index_key(row_kind::ask, self().type, time_of(hlc_timestamp{number})), true);
 }
 
-void handler_invoker::validate_and_post(durable_id to, packed message, std::uint64_t ask) {
+void handler_invoker::check_receiver(const durable_id& to, const packed& message) const {
   const auto* type = context_.app->find(to.type);
   if (type == nullptr && !context_.is_standalone)
     throw_if_error(invalid_argument("the type " + to.type + " of the receiver is not in spawn_durable; add it there"));
@@ -313,6 +314,10 @@ void handler_invoker::validate_and_post(durable_id to, packed message, std::uint
       invalid_argument(describe_actor(to) + " does not take " + message.type + "; add it to its KOMMANDER_DURABLE"));
   throw_if_error(check_name("the name of the receiver", to.name));
   require_message_size("the message ", message);
+}
+
+void handler_invoker::validate_and_post(durable_id to, packed message, std::uint64_t ask) {
+  check_receiver(to, message);
   require_capacity(message.payload.size());
   record_output(ask != 0 ? output_kind::ask : output_kind::send, message.type, &to);
   post(to, {.message = std::move(message), .ask = ask});

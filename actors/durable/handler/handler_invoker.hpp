@@ -16,6 +16,24 @@ struct post_commit_actions {
   effect_gate::permit permit = {};                ///< Set if the run has dispatched an attempt.
 };
 
+/// The messages that a handler has enlisted for one participant, in order.
+struct enlistment {
+  durable_id participant;
+  std::vector<packed> messages;
+};
+
+struct enlisted_messages {
+  std::vector<enlistment> by_participant;
+  std::size_t size = 0; ///< Counts towards `transaction_bytes_max`.
+};
+
+/// How a run takes part in the transaction of another actor.
+enum class participation : std::uint8_t {
+  none,
+  local, ///< It commits in the coordinator's batch.
+  remote, ///< It becomes an intent, which may never commit. So its effects are stored as due instead of being dispatched.
+};
+
 /// Truncates to 1,024 bytes.
 std::string truncate_reason(std::string reason);
 
@@ -85,6 +103,17 @@ public:
   /// `is_relative` protects the remaining time against a correction of the log clock.
   void put_timer(std::string row, const timer_row& timer, bool is_relative);
 
+  // transactions.cpp
+  /// Marks all further handlers as enlisted.
+  void become_participant(participation role) noexcept {
+    participation_ = role;
+  }
+
+  /// Returns what the last run has enlisted.
+  std::vector<enlistment> take_enlisted() noexcept {
+    return std::exchange(enlisted_, {}).by_participant;
+  }
+
   // history.cpp
   /// 0 if the actor's type keeps no history.
   [[nodiscard]] std::size_t history_size() const noexcept {
@@ -135,6 +164,7 @@ private:
   millis now() override;
   void send(durable_id to, packed message) override;
   void ask(durable_id to, packed message) override;
+  void transact(durable_id to, packed message) override;
   void reply(packed message, const std::type_info& identity) override;
   void set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
                  const std::type_info& identity) override;
@@ -154,6 +184,7 @@ private:
   actor_response invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
                                 const bytes& payload, const call_outcome& outcome);
   actor_response handler_failure(handler_kind kind, status code, const std::string& text);
+  void check_receiver(const durable_id& to, const packed& message) const;
   void validate_and_post(durable_id to, packed message, std::uint64_t ask);
   void check_backlog(due_queue queue, const durable_id& target);
   void erase_lazily(const std::string& first, const std::string& end, std::size_t inline_rows = inline_erase_rows_max);
@@ -185,7 +216,9 @@ private:
   const std::thread::id thread_ = std::this_thread::get_id();
   const std::size_t history_size_ = context_.app->history_size(rows_.actor().type);
   trace_context trace_;
+  participation participation_ = participation::none;
   // State of the current run:
+  enlisted_messages enlisted_;
   std::size_t traced_outputs_ = 0;
   history_outputs outputs_;
   std::string message_type_;

@@ -1,6 +1,8 @@
 // Runs client requests, and deduplicates them by request receipt and idempotency key.
 #include <algorithm>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/durable/handler/actor_batch.hpp"
 #include "actors/durable/schema/trim.hpp"
 
@@ -175,7 +177,7 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   return result;
 }
 
-bool actor_batch::is_outbox_full() {
+std::optional<actor_response> actor_batch::check_outbox() {
   if (record_.is_outbox_at_limit() && !std::exchange(is_outbox_counted_, true)) {
     record_.outbox_messages = job_.staged.messages;
     record_.outbox_bytes = job_.staged.size;
@@ -185,7 +187,13 @@ bool actor_batch::is_outbox_full() {
       return !record_.is_outbox_at_limit();
     });
   }
-  return record_.is_outbox_at_limit();
+  if (!record_.is_outbox_at_limit())
+    return std::nullopt;
+  return actor_response{
+    status::proposal_queue_full,
+    bytes{fmt::format("the outbox of {} has at least {} messages with {} bytes, and is full; retry "
+                      "when their receivers have handled them",
+                      describe_actor(rows_.actor()), record_.outbox_messages, record_.outbox_bytes)}};
 }
 
 actor_response actor_batch::admit(const actor_request& request) {
@@ -194,12 +202,11 @@ actor_response actor_batch::admit(const actor_request& request) {
   trace_scope traced{handlers_.trace(), request.trace};
   if (repair_ != nullptr)
     return run_handler(history_source::repair, request.message);
-  if (is_read(request) || !is_outbox_full() || find_suspension(request.message.type))
-    return run_handler(history_source::request, request.message, {}, {}, job_.admission.get());
-  return {status::proposal_queue_full,
-          bytes{"the outbox of " + describe_actor(rows_.actor()) + " has at least "
-                + std::to_string(record_.outbox_messages) + " messages with " + std::to_string(record_.outbox_bytes)
-                + " bytes, and is full; retry when their receivers have handled them"}};
+  if (!request.snapshot_with.empty())
+    return read_snapshot(request);
+  if (auto full = is_read(request) ? std::nullopt : check_outbox(); full && !find_suspension(request.message.type))
+    return *std::move(full);
+  return run_handler(history_source::request, request.message, {}, {}, job_.admission.get());
 }
 
 } // namespace kommander::durable

@@ -76,13 +76,16 @@ void index_builder::write_state(millis delay) {
   cleanup_.add(shared_change{row_, encode(state_), context.keys.last}, delay);
 }
 
-void index_builder::poll() {
+void index_builder::poll(const std::function<bool(std::uint64_t)>& has_older_intent) {
   if (is_busy_)
     return;
   const auto& gate = *io_.context->app->release;
   if (gate.index_version() > state_.catalog.version)
-    adopt(gate.indexes());
-  else if (auto index = choose_backfill())
+    return adopt(gate.indexes());
+  // Such an intent may still create an actor without its entries, or add entries to a dropped index.
+  if ((state_.backfills.empty() && !garbage_cursor_) || has_older_intent(state_.catalog.version))
+    return;
+  if (auto index = choose_backfill())
     start_page(*index);
   else if (garbage_cursor_ && io_.is_due(garbage_retry_at_))
     remove_garbage();

@@ -28,8 +28,8 @@ public:
     return active_;
   }
 
-  /// Starts the next step, if one is due.
-  void poll();
+  /// Starts the next step, if one is due. `has_older_intent` says whether an open intent predates a catalog version.
+  void poll(const std::function<bool(std::uint64_t version)>& has_older_intent);
 
   void on_backfilled(const durable_id& actor, const actor_response& result);
 

@@ -4,6 +4,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/durable/storage/actor_rows.hpp"
 #include "kommander/detail/page_merger.hpp"
 
 namespace kommander::durable {
@@ -34,6 +35,21 @@ failure_or<std::string> prefix_if_ready(const index_query& request, const index_
   return prefix_of(*index);
 }
 
+/// Returns when the newest intent that the query must wait for was prepared, or 0. Only those with index entries are listed.
+std::uint64_t newest_awaited_intent(const index_query& request, hash_range keys, const partition_rows& rows) {
+  std::uint64_t newest = 0;
+  auto collect = [&](const row& each) {
+    if (auto prepared_at = decode_row<intent_row>(each.name, each.value).prepared_at;
+        prepared_at <= request.intents_until)
+      newest = std::max(newest, prepared_at);
+    return true;
+  };
+  name_range names{.prefix = static_cast<char>(row_kind::intent) + request.type + '\0'};
+  while (auto rest = rows.list(names, keys, collect))
+    names.first = *std::move(rest);
+  return newest;
+}
+
 } // namespace
 
 failure_or<index_response> serve_index_query(const index_query& request, hash_range served,
@@ -42,6 +58,8 @@ failure_or<index_response> serve_index_query(const index_query& request, hash_ra
   auto prefix = prefix_if_ready(request, read_index_state(rows, served, keys));
   if (!prefix)
     return prefix.error();
+  if (auto awaited = request.intents_until != 0 ? newest_awaited_intent(request, keys, rows) : 0)
+    return index_response{.last_hash = keys.last, .intents_until = awaited};
   const caller reader{.name = {}, .address = {}, .actors = request.actors};
   const auto limit =
     request.only_counts ? counted_entries_max : std::clamp<std::size_t>(request.limit, 1, inspection_page_max);
@@ -89,6 +107,12 @@ std::optional<index_query> index_merger::next_query() {
 void index_merger::merge(const index_query& sent, index_response found) {
   if (found.last_hash < sent.last_hash)
     waiting_.emplace_back(sent).first_hash = found.last_hash + 1;
+  if (found.intents_until != 0) {
+    auto& again = waiting_.emplace_back(sent);
+    again.last_hash = found.last_hash;
+    again.intents_until = found.intents_until;
+    return;
+  }
   if (sent.only_counts) {
     result_.count += found.count;
     if (!found.has_more || found.positions.empty())
@@ -96,6 +120,7 @@ void index_merger::merge(const index_query& sent, index_response found) {
     auto& rest = waiting_.emplace_back(sent);
     rest.first = found.positions.back() + '\0';
     rest.last_hash = found.last_hash;
+    rest.intents_until = 0;
     return;
   }
   auto& page = result_.positions;

@@ -27,17 +27,22 @@ struct index_query {
   std::vector<std::string> actors = {}; ///< If set, only those that match these `caller::actors` are visible.
   std::uint32_t first_hash = 0;
   std::uint32_t last_hash = key_hash_max;
+  /// Intents that were prepared until this log clock reading may belong to a transaction that was acknowledged before the
+  /// query began. Those after the query's first request cannot, so new ones never starve it.
+  std::uint64_t intents_until = UINT64_MAX;
 };
 KOMMANDER_FIELDS(index_query, type, index, digest, first, end, reverse, limit, only_counts, actors, first_hash,
-                 last_hash)
+                 last_hash, intents_until)
 
 struct index_response {
   std::uint32_t last_hash = 0;             ///< Covers the hashes from `index_query::first_hash` through this one.
   std::vector<std::string> positions = {}; ///< In the order of the query. Of a count, only the last one.
   std::uint64_t count = 0;
   bool has_more = false;
+  std::uint64_t intents_until =
+    0; ///< If set, there is no result yet. Ask again with this `index_query::intents_until`.
 };
-KOMMANDER_FIELDS(index_response, last_hash, positions, count, has_more)
+KOMMANDER_FIELDS(index_response, last_hash, positions, count, has_more, intents_until)
 
 /// `served` are the keys of the partition, which include `request.first_hash`. Throws only on a disk error.
 failure_or<index_response> serve_index_query(const index_query& request, hash_range served, const partition_rows& rows);

@@ -20,6 +20,8 @@ run_class class_of(const actor_input& input) {
     return run_class::local;
   if (std::holds_alternative<repair_actor>(input) || std::holds_alternative<incident>(input))
     return run_class::repair;
+  if (std::holds_alternative<prepare_input>(input) || std::holds_alternative<decision_input>(input))
+    return run_class::transaction;
   return run_class::accepted;
 }
 

@@ -16,8 +16,9 @@ struct finished_run;
 /// In order of urgency. An actor runs in the class of its most urgent input.
 enum class run_class : std::uint8_t {
   repair,
-  local,    ///< A message from this partition, whose commit batch waits for it.
-  accepted, ///< Any other message, a due row or the result of an effect.
+  local,       ///< A message from this partition, whose commit batch waits for it.
+  transaction, ///< A prepare or a decision, for which other actors wait.
+  accepted,    ///< Any other message, a due row or the result of an effect.
   request,
 };
 
@@ -34,7 +35,7 @@ struct run_queue {
 /// Each actor type has its own queues, so that a slow one cannot fill those of the others.
 struct type_queues {
   std::string_view name; ///< Empty for all types that this release does not know.
-  std::array<run_queue, 4> by_class = {};
+  std::array<run_queue, 5> by_class = {};
   std::chrono::microseconds mean_run_time = {}; ///< A moving average.
   std::size_t due_rows = 0;                     ///< Sum over its actors.
 
@@ -50,17 +51,25 @@ struct local_origin {
   unsigned hops = 0;              ///< Length of the chain of local messages that ends with this one.
 };
 
+/// What an input keeps between the attempts of its transaction.
+struct transaction_history {
+  std::uint64_t started_at = 0; ///< See `transaction_id`.
+  std::uint64_t conflicts = 0;
+  std::optional<transaction_verdict> verdict = {};
+};
+
 struct queued_input {
   std::shared_ptr<const actor_input> content;
   task_slot slot = {};
   std::size_t size = 0;
   local_origin origin = {};
   std::chrono::steady_clock::time_point arrived_at = std::chrono::steady_clock::now(); ///< Only for metrics.
+  std::shared_ptr<transaction_history> transaction = {}; ///< Null unless its handler has started one.
 };
 
 using input_list = std::list<queued_input>;
 
-/// A run whose results wait for a commit or a read barrier.
+/// A run whose results wait for a commit, a read barrier, or the other actors of its transaction.
 struct finished_run {
   activation& actor;
   run_class kind;
@@ -68,6 +77,8 @@ struct finished_run {
   batch_outcome outcome = {};
   std::optional<failure> verdict =
     {}; ///< Unset while it waits. Any code but `success` means that it has had no effect.
+  std::optional<transaction_id> held_for = {}; ///< Set until it joins a batch with the other runs of this attempt.
+  std::uint64_t coordinates = 0;               ///< The attempt that it has started, or 0.
 };
 
 namespace phase {
@@ -100,6 +111,7 @@ struct activation {
   std::variant<phase::blocked, phase::idle, phase::queued, phase::running> state = {};
   input_list inputs = {};
   input_list repairs = {};                  ///< They run first, and one at a time.
+  input_list transaction_inputs = {};       ///< Decisions, and then prepares from the oldest on. One at a time.
   std::list<finished_run> finished = {};    ///< Oldest first, which is the order in which they complete.
   std::optional<cached_record> cached = {}; ///< Includes the changes of `finished`.
   bool is_dirty = false;                    ///< True if the open batch has yet to write the record.
@@ -108,6 +120,14 @@ struct activation {
   std::size_t input_bytes = 0;
   std::size_t reserved_bytes = 0; ///< What its record takes of the cache while it is queued or running.
   millis started_at = {};         ///< Of the latest run.
+  bool is_backing_off = false; ///< True while its first input waits for another attempt. Only prepares run meanwhile.
+  bool prefers_inputs = false; ///< Prepares and the other inputs take turns, so that neither can starve the other.
+
+  input_list& queue_for(run_class kind) noexcept {
+    if (kind == run_class::transaction)
+      return transaction_inputs;
+    return kind == run_class::repair ? repairs : inputs;
+  }
 
   template <class Phase>
   [[nodiscard]] bool is() const noexcept {
@@ -122,6 +142,7 @@ struct activation {
     if (auto* run = std::get_if<phase::running>(&state))
       std::ranges::for_each(run->inputs, visit);
     std::ranges::for_each(inputs, visit);
+    std::ranges::for_each(transaction_inputs, visit);
   }
 };
 

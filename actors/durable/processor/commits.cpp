@@ -51,13 +51,16 @@ bool processor::takes_only_removals() const {
   return disk_full_ && io_.now() < disk_full_->probe_at;
 }
 
-void processor::join_batch(finished_run& run) {
-  auto& outcome = run.outcome;
-  if (!open_.runs.empty() && open_.size + outcome.size > commit_bytes_max)
+void processor::make_space(std::size_t size) {
+  if (!open_.runs.empty() && open_.size + size > commit_bytes_max)
     seal_batch();
   // An oversized batch has no space for cleanup, which a series of them would otherwise starve.
-  if (outcome.size > commit_bytes_max && cleanup_.can_take())
+  if (size > commit_bytes_max && cleanup_.can_take())
     seal_batch();
+}
+
+void processor::add_to_batch(finished_run& run) {
+  auto& outcome = run.outcome;
   if (outcome.record) {
     run.actor.cached->record = *outcome.record;
     run.actor.is_dirty = true;
@@ -66,6 +69,11 @@ void processor::join_batch(finished_run& run) {
   open_.size += outcome.size;
   uncommitted_bytes_ += outcome.size;
   effects_.revoke_settled(outcome);
+}
+
+void processor::join_batch(finished_run& run) {
+  make_space(run.outcome.size);
+  add_to_batch(run);
   deliver_locally(run);
 }
 

@@ -55,6 +55,13 @@ failure_or<durable_id> parse_task(host_task& task, bool is_bundled, actor_input&
   } else if (auto* effect = std::get_if<effect_result>(&task)) {
     actor = owner(effect->row);
     input = std::move(*effect);
+  } else if (auto* prepare = std::get_if<prepare_request>(&task); prepare != nullptr && !prepare->messages.empty()) {
+    actor = prepare->participant;
+    error = check_id(prepare->coordinator);
+    input = prepare_input{std::move(*prepare)};
+  } else if (auto* decided = std::get_if<decision>(&task)) {
+    actor = decided->participant;
+    input = decision_input{std::move(*decided)};
   } else {
     error = invalid_argument("the task is malformed; send messages through a handle");
   }
@@ -71,9 +78,21 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
   if (auto* a = std::get_if<effect_result>(&original), *b = std::get_if<effect_result>(&next);
       a != nullptr && b != nullptr)
     return a->id == b->id && a->row == b->row && a->attempt == b->attempt && a->is_heartbeat == b->is_heartbeat;
+  if (auto* a = std::get_if<prepare_input>(&original), *b = std::get_if<prepare_input>(&next);
+      a != nullptr && b != nullptr)
+    return a->content.id.attempt == b->content.id.attempt;
+  if (auto* a = std::get_if<decision_input>(&original), *b = std::get_if<decision_input>(&next);
+      a != nullptr && b != nullptr)
+    return a->content.attempt == b->content.attempt && a->content.intent == b->content.intent;
   auto *a = std::get_if<inbox_input>(&original), *b = std::get_if<inbox_input>(&next);
   return a != nullptr && b != nullptr && a->content.envelopes.front().position == b->content.envelopes.front().position
          && a->content.sender == b->content.sender;
+}
+
+/// Decisions come first, and then the prepares of the oldest transactions.
+std::uint64_t priority_of(const queued_input& input) {
+  const auto* prepare = std::get_if<prepare_input>(input.content.get());
+  return prepare != nullptr ? prepare->content.id.started_at : 0;
 }
 
 /// A suspension must always pass, although a fenced handler may hold its thread forever.
@@ -88,6 +107,8 @@ bool must_fence(const activation& actor, const actor_input& repair) {
   const auto* run = std::get_if<phase::running>(&actor.state);
   if (run == nullptr)
     return false;
+  if (run->kind == run_class::transaction) // a decision runs no handler, and precedes every repair
+    return run->inputs.empty() || !std::holds_alternative<decision_input>(*run->inputs.front().content);
   if (run->kind != run_class::repair)
     return true;
   return is_repair(*run->inputs.front().content, repair_kind::send) && !is_repair(repair, repair_kind::send);
@@ -113,6 +134,8 @@ void processor::on_task(task_id task, const bytes& payload) {
 }
 
 void processor::on_item(task_slot slot, failure_or<host_task> task, std::size_t size, bool is_bundled) {
+  if (const auto* query = task ? std::get_if<abort_query>(&*task) : nullptr)
+    return serve_abort_query(slot, *query);
   auto content = std::make_shared<actor_input>();
   auto actor = task ? parse_task(*task, is_bundled, *content) : task.error();
   if (!actor)
@@ -141,6 +164,8 @@ void processor::on_item(task_slot slot, failure_or<host_task> task, std::size_t 
   // The earlier task times out. An immediate response could make two senders displace each other forever.
   if (original != nullptr)
     original->slot = slot;
+  else if (class_of(*content) == run_class::transaction)
+    serve_transaction_input(*actor, std::move(input));
   else if (auto error = check_capacity(busy, input))
     return reject(input, *error);
   else
@@ -206,9 +231,11 @@ activation& processor::enqueue(const durable_id& id, queued_input input) {
   auto kind = class_of(*input.content);
   actor.input_bytes += input.size;
   input_bytes_ += input.size;
-  (kind == run_class::repair ? actor.repairs : actor.inputs).push_back(std::move(input));
+  actor.queue_for(kind).push_back(std::move(input));
+  if (kind == run_class::transaction)
+    actor.transaction_inputs.sort([](const auto& a, const auto& b) { return priority_of(a) < priority_of(b); });
   if (const auto* queued = std::get_if<phase::queued>(&actor.state)) {
-    if (kind < queued->kind)
+    if (kind < queued->kind && (kind != run_class::transaction || next_class(actor) == kind))
       schedule(actor);
   } else if (actor.finished.empty() || kind == run_class::local) {
     schedule(actor);
@@ -253,7 +280,7 @@ void processor::release(activation& actor, const queued_input& input) {
 void processor::on_unavailable(const failure& error) {
   for (auto* actor : actors_.all_active()) {
     drop_local_inputs(*actor);
-    for (auto* queue : {&actor->repairs, &actor->inputs}) {
+    for (auto* queue : {&actor->repairs, &actor->inputs, &actor->transaction_inputs}) {
       for (const auto& input : std::exchange(*queue, {})) {
         reject(input, error);
         release(*actor, input);
@@ -282,8 +309,12 @@ void processor::measure_requests(const queued_input& input, const request_batch_
 void processor::respond(const queued_input& input, input_result& result) {
   if (const auto* backfill = std::get_if<backfill_task>(input.content.get()))
     return indexes_.on_backfilled(backfill->actor, std::get<actor_response>(result));
+  if (const auto* cast = std::get_if<vote>(&result))
+    return respond_to_prepare(input, *cast);
   if (input.slot.task == 0) // a due row or a local message
     return;
+  if (std::holds_alternative<decision_input>(*input.content))
+    return tasks_.complete(input.slot, {status::success, encode(io_.context->now())});
   if (const auto* batch = std::get_if<request_batch_result>(&result))
     measure_requests(input, *batch);
   if (auto* pushed = std::get_if<push_result>(&result))
@@ -300,6 +331,9 @@ void processor::reject(const queued_input& input, const failure& error) {
   actor_response response{error.code, bytes{error.message}};
   if (const auto* backfill = std::get_if<backfill_task>(input.content.get()))
     return indexes_.on_backfilled(backfill->actor, response);
+  if (std::holds_alternative<prepare_input>(*input.content))
+    return respond_to_prepare(
+      input, {error.code == status::disk_full ? vote_kind::rejected : vote_kind::unavailable, response});
   if (std::holds_alternative<request_batch>(*input.content))
     response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
   else if (std::holds_alternative<resolve_request>(*input.content) || class_of(*input.content) == run_class::repair)

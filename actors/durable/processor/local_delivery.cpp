@@ -23,11 +23,15 @@ constexpr std::size_t uncommitted_rows_max = 1024;
 
 } // namespace
 
-/// False if the actor must wait for the verdicts of its finished runs.
+/// False if the actor must wait for the verdicts of its finished runs, or for a transaction.
 bool processor::may_run_ahead(const activation& actor) {
+  if (actor.is_backing_off || locks_.find(*actor.id) != nullptr)
+    return false;
   std::size_t rows = 0;
   for (const auto& run : actor.finished) {
     if (!run.outcome.post_commit.effects.empty()) // the next run could not revoke their attempts
+      return false;
+    if (run.held_for || run.outcome.lock)
       return false;
     rows += 1 + run.outcome.changes.size();
   }

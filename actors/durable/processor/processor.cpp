@@ -14,6 +14,25 @@ constexpr millis skipping_pass_pause{100};
 /// Nothing tells a host that the cluster has been resumed.
 constexpr millis pause_check_interval{500};
 
+struct transaction_rows {
+  std::vector<std::pair<durable_id, actor_lock>> locks;
+  std::vector<std::pair<std::string, decision_row>> decisions;
+  std::optional<row_storage::deadline_cursor> next;
+};
+
+transaction_rows read_transaction_rows(const host_context& context, const row_storage::deadline_cursor& first) {
+  auto page = context.read_deadlines(static_cast<std::uint8_t>(due_queue::waits), first, steady_time_max);
+  transaction_rows found{.locks = {}, .decisions = {}, .next = std::move(page.next)};
+  for (const auto& each : page.rows) {
+    if (kind_of(each.name) == row_kind::intent)
+      found.locks.emplace_back(parse_name(each.name).value().actor,
+                               actor_lock::of(decode_row<intent_row>(each.name, each.value)));
+    else if (kind_of(each.name) == row_kind::decision)
+      found.decisions.emplace_back(each.name, decode_row<decision_row>(each.name, each.value));
+  }
+  return found;
+}
+
 } // namespace
 
 processor::processor(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
@@ -53,14 +72,21 @@ host_output processor::take_output() {
     pipeline_.poll();
   if (startup_ == startup::opening && pipeline_.is_open())
     load_shared_rows({}, {});
-  if (startup_ == startup::complete)
-    indexes_.poll();
+  if (startup_ == startup::complete) {
+    indexes_.poll([this](std::uint64_t version) { return locks_.predates_indexes(version); });
+    locks_.poll();
+    decisions_.poll();
+    poll_attempts();
+  }
   if (startup_ >= startup::spilling)
     poll_batch();
   if (startup_ == startup::complete) {
     start_runs();
     poll_due_rows();
   }
+  if (attempts_.has_votes())
+    io_.wake_at(io_.now());
+  peers_.flush();
   outbox_.flush();
   inbox_.flush();
   tasks_.flush();
@@ -87,7 +113,29 @@ void processor::load_shared_rows(const row_storage::deadline_cursor& first, inhe
     if (page->next)
       load_shared_rows(*page->next, std::move(all));
     else
-      spill_inherited(std::move(all));
+      load_transactions({transaction_index_key()}, std::move(all));
+  });
+}
+
+void processor::load_transactions(const row_storage::deadline_cursor& first, inherited_rows staging_rows) {
+  auto read = [first](const host_context& context) { return read_transaction_rows(context, first); };
+  io_.submit(job_kind::internal, read, [this, staging_rows](failure_or<transaction_rows>& page) {
+    if (!page) {
+      on_unavailable(page.error());
+      io_.output.fatal_error = page.error();
+      return;
+    }
+    for (auto& [id, lock] : page->locks) {
+      locks_.add(id, std::move(lock));
+      if (auto* actor = actors_.find_active(id)) // it may be queued already
+        schedule(*actor);
+    }
+    for (const auto& [name, content] : page->decisions)
+      decisions_.add(name, content);
+    if (page->next)
+      load_transactions(*page->next, staging_rows);
+    else
+      spill_inherited(staging_rows);
   });
 }
 

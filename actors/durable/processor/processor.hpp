@@ -6,10 +6,12 @@
 #include "actors/durable/messaging/inbox.hpp"
 #include "actors/durable/messaging/outbox.hpp"
 #include "actors/durable/processor/activation.hpp"
+#include "actors/durable/processor/attempt_table.hpp"
 #include "actors/durable/processor/commit_pipeline.hpp"
 #include "actors/durable/processor/running_effects.hpp"
 #include "actors/durable/processor/subscriptions.hpp"
 #include "actors/durable/storage/salvaged_asks.hpp"
+#include "actors/durable/transaction/decision_table.hpp"
 
 namespace kommander::durable {
 
@@ -19,7 +21,7 @@ inline constexpr millis local_delivery_wait{25};
 /// After a full disk has failed a batch, only removals join the next ones for this long.
 inline constexpr millis disk_full_pause{250};
 
-class processor final : private commit_pipeline::listener {
+class processor final : private commit_pipeline::listener, private lock_table::listener {
 public:
   explicit processor(host_context context);
   ~processor();
@@ -71,6 +73,7 @@ private:
   // processor.cpp
   using inherited_rows = std::vector<receipt_table::inherited_staging_row>;
   void load_shared_rows(const row_storage::deadline_cursor& first, inherited_rows found);
+  void load_transactions(const row_storage::deadline_cursor& first, inherited_rows staging_rows);
   void spill_inherited(inherited_rows rows);
   void finish_startup();
   void poll_due_rows();
@@ -97,6 +100,7 @@ private:
 
   // runs.cpp
   bool awaits_spill(const activation& actor);
+  std::optional<run_class> next_class(const activation& actor);
   void schedule(activation& actor);
   void start_runs();
   void start_run(activation& actor);
@@ -110,7 +114,7 @@ private:
   void finish_spans(batch_outcome& outcome, proposal_outcome commit);
 
   // local_delivery.cpp
-  static bool may_run_ahead(const activation& actor);
+  bool may_run_ahead(const activation& actor);
   bool awaits_deliveries();
   void penalize_late_types();
   bool accepts_local(const durable_id& receiver, const queued_input& input);
@@ -119,8 +123,39 @@ private:
   void stop_awaiting(queued_input& input);
   void drop_local_inputs(activation& actor);
 
+  // coordinator.cpp
+  void begin_attempt(finished_run& run, const batch_job& job);
+  [[nodiscard]] bool follows_open_message(const finished_run& run, const batch_job& job) const;
+  void send_prepare(prepare_request request);
+  void send_remote_prepare(const std::shared_ptr<const prepare_request>& request);
+  void hold_participant(finished_run& run);
+  void poll_attempts();
+  void conclude_attempt(std::uint64_t id, const vote& result);
+  void commit_attempt(std::uint64_t id, open_attempt& attempt);
+  finished_run& abort_attempt(std::uint64_t id);
+  void abort_at(const durable_id& participant, std::uint64_t attempt);
+  void retry_transaction(finished_run& run, const actor_response& conflict);
+  void fail_transaction(finished_run& run, const failure& error);
+  void rerun_with_verdict(finished_run& run, actor_response response);
+  void on_attempt_completed(const finished_run& run);
+  void count_attempt(const finished_run& run, type_metrics ending);
+  void serve_abort_query(task_slot slot, const abort_query& query);
+
+  // participant.cpp
+  void serve_transaction_input(const durable_id& id, queued_input input);
+  std::optional<vote> check_prepare(const durable_id& id, const transaction_id& transaction);
+  void serve_prepare(const durable_id& id, queued_input input);
+  void serve_decision(const durable_id& id, queued_input input);
+  void decline_prepares(activation& actor, const std::function<bool(const transaction_id&)>& selects, const vote& cast);
+  void on_locked(activation& actor, const transaction_id& holder);
+  void respond_to_prepare(const queued_input& input, vote cast);
+  void on_aborted(const durable_id& actor, const actor_lock& lock) override;
+  void on_stalled(const durable_id& actor, const actor_lock& lock) override;
+
   // commits.cpp
   [[nodiscard]] bool takes_only_removals() const;
+  void make_space(std::size_t size);
+  void add_to_batch(finished_run& run);
   void join_batch(finished_run& run);
   bool awaits_more_runs();
   void poll_batch();
@@ -142,6 +177,10 @@ private:
   outbox outbox_{io_, cleanup_, [this](const staging_area::staged_row& message) { on_unstaged(message); }};
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
   running_effects effects_{io_};
+  peer_calls peers_{io_};
+  lock_table locks_{io_, peers_, *this};
+  decision_table decisions_{io_, peers_, cleanup_};
+  attempt_table attempts_{io_};
   receipt_table receipts_{io_};
   commit_pipeline pipeline_{io_, *this};
   activation_cache actors_{*io_.context};

@@ -25,6 +25,8 @@ constexpr int run_time_divisor = 64;
 constexpr millis run_time_max{100};
 
 std::optional<run_class> most_urgent_class(const activation& actor) {
+  if (actor.is_backing_off)
+    return std::nullopt;
   if (!actor.repairs.empty())
     return run_class::repair;
   std::optional<run_class> found;
@@ -33,8 +35,10 @@ std::optional<run_class> most_urgent_class(const activation& actor) {
   return found;
 }
 
-/// Repairs must work when all handler threads are stuck, unless they run a handler themselves.
+/// Repairs and decisions must work when all handler threads are stuck, unless they run a handler themselves.
 job_kind pool_for(const phase::running& run) {
+  if (std::holds_alternative<decision_input>(*run.inputs.front().content))
+    return job_kind::internal;
   if (run.kind == run_class::request)
     return job_kind::request;
   if (run.kind == run_class::repair && !is_repair(*run.inputs.front().content, repair_kind::send))
@@ -77,6 +81,19 @@ bool processor::awaits_spill(const activation& actor) {
   return !outbox_.staged().find_all(prefix).empty();
 }
 
+/// Unset if the actor has nothing that it may run now.
+std::optional<run_class> processor::next_class(const activation& actor) {
+  const auto& others = actor.transaction_inputs;
+  if (!others.empty() && std::holds_alternative<decision_input>(*others.front().content))
+    return run_class::transaction;
+  if (locks_.find(*actor.id) != nullptr)
+    return std::nullopt;
+  auto own = most_urgent_class(actor);
+  if (others.empty() || (own && (own < run_class::transaction || actor.prefers_inputs)))
+    return own;
+  return run_class::transaction;
+}
+
 /// Moves an actor to the phase that its work calls for. It may no longer exist afterwards.
 void processor::schedule(activation& actor) {
   require_invariant(!actor.is<phase::idle>(), "only an active actor is scheduled");
@@ -86,13 +103,15 @@ void processor::schedule(activation& actor) {
   actors_.unreserve(actor);
   if (!may_run_ahead(actor))
     drop_local_inputs(actor);
-  auto kind = most_urgent_class(actor);
+  auto kind = next_class(actor);
   if (!actor.finished.empty() && kind != run_class::local)
     return;
-  if (awaits_spill(actor))
+  if (kind == run_class::repair && awaits_spill(actor))
     return outbox_.staged().spill_all();
-  if (!kind)
+  if (!kind && actor.inputs.empty() && actor.repairs.empty() && actor.transaction_inputs.empty())
     return actors_.deactivate(actor);
+  if (!kind)
+    return;
   actors_.reserve(actor);
   auto& waiting = actor.queues->of(*kind).waiting;
   actor.state = phase::queued{*kind, waiting.insert(waiting.end(), &actor)};
@@ -117,6 +136,7 @@ void processor::start_runs() {
   start(run_class::local, SIZE_MAX);
   if (awaits_deliveries()) // further runs would send further messages, and the batch would never be complete
     return;
+  start(run_class::transaction, SIZE_MAX); // prepared runs must not keep out the others of their transaction
   start(run_class::request, request_window_min);
   start(run_class::accepted, accepted_window);
   std::size_t accepted = 0;
@@ -132,8 +152,9 @@ void processor::start_run(activation& actor) {
   leave_queue(actor);
   ++actor.queues->of(run.kind).running;
   ++actor.queues->of(run.kind).in_flight;
-  auto& source = run.kind == run_class::repair ? actor.repairs : actor.inputs;
-  auto count = run.kind == run_class::repair ? 1 : std::min(source.size(), run_inputs_max);
+  auto& source = actor.queue_for(run.kind);
+  auto count = &source == &actor.inputs ? std::min(source.size(), run_inputs_max) : 1;
+  actor.prefers_inputs = run.kind == run_class::transaction;
   run.inputs.splice(run.inputs.end(), source, source.begin(),
                     std::next(source.begin(), static_cast<std::ptrdiff_t>(count)));
   run.job = make_job(actor, run.inputs);
@@ -161,6 +182,8 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
   job->host_started_at = io_.started_at;
   job->admission = scanner_.latest_backlog();
   job->indexes = indexes_.active();
+  if (const auto& earlier = inputs.front().transaction)
+    job->verdict = earlier->verdict;
   for (const auto& name : actor.due_rows)
     if (effects_.contains(name))
       job->running_effects.insert(name);
@@ -195,7 +218,8 @@ finished_run& processor::end_run(activation& actor) {
 }
 
 void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& result) {
-  auto has_outdated_indexes = std::get<phase::running>(actor.state).job->indexes != indexes_.active();
+  auto job = std::get<phase::running>(actor.state).job;
+  auto has_outdated_indexes = job->indexes != indexes_.active();
   auto& run = end_run(actor);
   if (!result)
     return decide(run, result.error());
@@ -204,6 +228,11 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
     return decide(run, {status::errored, "the run has been discarded"});
   if (outcome.results.empty() || has_outdated_indexes)
     return defer(run);
+  if (outcome.transaction && run.kind == run_class::local) { // it may have seen uncommitted changes
+    requeue(run);
+    drop_local_inputs(actor);
+    return decide(run, {status::errored, "the run has been deferred"});
+  }
   requeue(run, outcome.results.size());
   auto& mean = actor.queues->mean_run_time;
   mean += (std::min(outcome.duration, run_time_max) - mean) / run_time_divisor;
@@ -211,6 +240,14 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
     return decide(run, disk_full_->error);
   if (!actor.cached)
     actor.cached = std::move(outcome.loaded);
+  if (outcome.transaction)
+    return begin_attempt(run, *job);
+  if (const auto* cast = std::get_if<vote>(&outcome.results.front()); cast && cast->kind == vote_kind::prepared) {
+    const auto& prepare = std::get<prepare_input>(*run.inputs.front().content);
+    on_locked(actor, prepare.content.id);
+    if (prepare.is_local)
+      return hold_participant(run);
+  }
   // A local run may have seen uncommitted changes, so even without any of its own it shares their fate.
   if (outcome.has_changes() || run.kind == run_class::local) {
     join_batch(run);
@@ -236,7 +273,7 @@ void processor::defer(finished_run& run) {
 /// Returns all but the first `kept` inputs to the front of their queue.
 void processor::requeue(finished_run& run, std::size_t kept) {
   require_invariant(kept <= run.inputs.size(), "each result of a run has an input");
-  auto& queue = run.kind == run_class::repair ? run.actor.repairs : run.actor.inputs;
+  auto& queue = run.actor.queue_for(run.kind);
   queue.splice(queue.begin(), run.inputs, std::next(run.inputs.begin(), static_cast<std::ptrdiff_t>(kept)),
                run.inputs.end());
 }
@@ -261,6 +298,8 @@ void processor::complete(finished_run& run) {
   auto& queue = actor.queues->of(run.kind);
   --queue.in_flight;
   *queue.memory_bytes -= outcome.memory_bytes;
+  if (run.coordinates != 0)
+    on_attempt_completed(run);
   if (run.verdict->code != status::success) {
     finish_spans(outcome, proposal_outcome::not_applied);
     for (const auto& input : run.inputs) {
@@ -273,6 +312,10 @@ void processor::complete(finished_run& run) {
     return;
   }
   finish_spans(outcome, proposal_outcome::applied);
+  if (outcome.lock)
+    locks_.add(*actor.id, std::move(*outcome.lock));
+  if (outcome.unlocks)
+    locks_.remove(*actor.id);
   auto result = outcome.results.begin();
   for (const auto& input : run.inputs) {
     if (const auto* batch = std::get_if<request_batch>(input.content.get()); batch != nullptr && batch->subscription)

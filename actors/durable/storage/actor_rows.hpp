@@ -130,6 +130,7 @@ public:
 
   change_map take_changes() {
     undo_.clear();
+    changed_bytes_ = savepoint_size_ = 0;
     return std::exchange(changes_, {});
   }
 

@@ -6,6 +6,10 @@ namespace kommander::durable {
 
 namespace {
 
+constexpr std::uint64_t wait_ranges = 1 << 19, wait_time_unit = 1024;
+constexpr std::uint64_t wait_range_size = (hlc_timestamp::milliseconds_max + 1) / wait_time_unit;
+static_assert(millis{wait_ranges * wait_range_size} <= steady_time_max / 2, "the store clamps later deadlines");
+
 /// Entries sort by their values, so the actor's name comes last. The suffix is the index id with the values.
 std::optional<row_name> parse_index_entry(std::string_view text) {
   if (!text.ends_with('\0'))
@@ -143,6 +147,8 @@ due_queue queue_of(std::string_view name) {
     case row_kind::channel: return due_queue::messages;
     case row_kind::inbox: return due_queue::inbox;
     case row_kind::suspension: return due_queue::suspensions;
+    case row_kind::intent:
+    case row_kind::decision:
     case row_kind::ask:
     case row_kind::promise: return due_queue::waits;
     default: return due_queue::expiry;
@@ -155,11 +161,13 @@ bool ask_row::needs_probe(std::string_view name, millis salvage_time) const {
 }
 
 millis wait_index_key(row_kind kind, std::string_view type, millis since) {
-  constexpr std::uint64_t ranges = 1 << 19, time_unit = 1024;
-  constexpr std::uint64_t range_size = (hlc_timestamp::milliseconds_max + 1) / time_unit;
-  static_assert(millis{ranges * range_size} <= steady_time_max / 2, "the store clamps later deadlines");
-  auto range = hash64(type) % (ranges / 2) * 2 + (kind == row_kind::promise ? 1 : 0);
-  return millis{static_cast<millis::rep>(range * range_size + static_cast<std::uint64_t>(since.count()) / time_unit)};
+  auto range = hash64(type) % (wait_ranges / 2) * 2 + (kind == row_kind::promise ? 1 : 0);
+  auto offset = static_cast<std::uint64_t>(since.count()) / wait_time_unit;
+  return millis{static_cast<millis::rep>(range * wait_range_size + offset)};
+}
+
+millis transaction_index_key() {
+  return millis{wait_ranges * wait_range_size + 1};
 }
 
 std::string group_of(std::string_view name, bool listed) {

@@ -17,6 +17,7 @@ enum class row_kind : char {
   last_batch = 'b',   ///< A shared row, without an actor: the id of the last applied `commit_batch`.
   receipts = 'c',     ///< A shared row, with a random name instead of an actor: `receipt_row`.
   dead_letter = 'd',  ///< Time, number: `dead_letter`. Listed.
+  decision = 'D',     ///< Attempt: `decision_row`.
   effect = 'e',       ///< Number and, if ordered, queue position: `effect_row`. Listed after a failure.
   effect_queue = 'f', ///< Effect type: the row name of the last ordered effect.
   garbage = 'g',      ///< Number: `garbage_row`.
@@ -38,6 +39,7 @@ enum class row_kind : char {
   suspension = 's',  ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
   repair = 'u',      ///< No suffix: the log time of the last `resume`, `set` or `destroy`. Overrules earlier incidents.
   table = 't',       ///< Table number, key: the application's value.
+  intent = 'T',      ///< No suffix: `intent_row`. Listed if it changes index entries.
   recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
   waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
   broken_promises = 'z', ///< No suffix and no content. Some promise rows are no longer in the record.
@@ -65,6 +67,9 @@ due_queue queue_of(std::string_view name);
 /// Returns the "deadline" of an ask or promise row. It sorts the rows of one kind and actor type by their age, to about a
 /// second, so that the oldest is found with one seek. Rarely, two types share a range of keys.
 millis wait_index_key(row_kind kind, std::string_view type, millis since);
+
+/// Returns the "deadline" of intents and decisions, which follows those above. A new processor finds them all there.
+millis transaction_index_key();
 
 /// Upper bound on what encoding adds to a change's name and value.
 inline constexpr std::size_t change_overhead_bytes = 32;
@@ -358,7 +363,7 @@ inline constexpr std::size_t history_size_max = 1000, history_content_bytes_max 
 enum class history_source : std::uint8_t { request, actor, timer, effect, repair, event };
 KOMMANDER_OPEN_ENUM(history_source)
 
-enum class output_kind : std::uint8_t { send, ask, timer, effect };
+enum class output_kind : std::uint8_t { send, ask, timer, effect, transact };
 KOMMANDER_OPEN_ENUM(output_kind)
 
 struct history_output {
@@ -389,6 +394,33 @@ struct history_entry {
   std::string trace_id = {}; ///< In hexadecimal. Empty if the input was not traced.
 };
 KOMMANDER_FIELDS(history_entry, time, source, sender, message, kind, content, code, reason, outputs, count, trace_id)
+
+/// The changes that a participant has prepared for a coordinator in another partition. The row locks its actor.
+struct intent_row {
+  std::uint64_t id = 0; ///< Random, and never 0.
+  transaction_id transaction;
+  durable_id coordinator;
+  std::uint64_t prepared_at = 0;           ///< A log clock reading.
+  std::uint64_t index_version = 0;         ///< Of the catalog whose entries are among the changes.
+  std::vector<packed> messages = {};       ///< Those that have changed the actor, for an operator.
+  std::optional<actor_record> record = {}; ///< Unset if the actor was only read.
+  std::vector<row_change> changes = {};
+  trace_context trace = {};
+};
+KOMMANDER_FIELDS_AND_TRACE(intent_row, id, transaction, coordinator, prepared_at, index_version, messages, record,
+                           changes)
+
+struct prepared_intent {
+  durable_id participant;
+  std::uint64_t intent = 0;
+};
+KOMMANDER_FIELDS(prepared_intent, participant, intent)
+
+/// Commits with the coordinator's own changes, and stays until each of these intents has been committed too.
+struct decision_row {
+  std::vector<prepared_intent> intents;
+};
+KOMMANDER_FIELDS(decision_row, intents)
 
 /// Orphaned rows with names in [`first`, `end`). Some are removed each time this row is due.
 struct garbage_row {

@@ -110,6 +110,7 @@ struct query_plan {
   std::vector<std::string> names = {};
   std::optional<packed> read = {};
   client_schema_ptr schema = {};
+  bool is_snapshot = false; ///< True if all of `names` are read at one instant.
 };
 
 struct query_rows {

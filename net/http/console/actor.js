@@ -71,6 +71,11 @@ const due = ms => (ms > state.cluster.time_ms ? 'in ' + format.duration(ms - sta
 
 /** For each section that can hold up an actor: the label, headline and advice for an item. */
 const waits = {
+  locks: x => [
+    'Locked',
+    ['The end of a transaction of ', actorLink(x.peer)],
+    'It serves nothing meanwhile. The lock ends by itself once the partition of that actor has a leader.',
+  ],
   dead_letters: x => [
     'Dead letter',
     ['An operator to retry or delete ', code(x.message), x.peer && [' to ', actorLink(x.peer)]],
@@ -117,7 +122,7 @@ function waitCard(actor, repair) {
     });
   const problems = pending(true);
   const longer = actor.sections.filter(x => x.name in waits && x.next).map(x => sections[x.name].title.toLowerCase());
-  const isBusy = ['suspensions', 'effects', 'asks', 'outbox'].some(x => itemsOf(actor, x).length > 0);
+  const isBusy = ['suspensions', 'locks', 'effects', 'asks', 'outbox'].some(x => itemsOf(actor, x).length > 0);
   const isIdle = !isBusy && !actor.state_error && problems.length + longer.length === 0;
   return card(
     'waits',
@@ -263,6 +268,10 @@ const outputsOf = ({outputs, outputs_total: total}) => [
 
 /** `problem` is the kind that /v1/actor-problems gives to the section's failed items. */
 const sections = {
+  locks: {
+    title: 'Lock',
+    columns: [timeColumn('Locked', 'time_ms'), peerColumn('By'), messageColumn('Message'), statusColumn('Status')],
+  },
   timers: {
     title: 'Timers',
     problem: 'waiting_timer',

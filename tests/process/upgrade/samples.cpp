@@ -212,6 +212,7 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "actor_record.failures",
                                             "actor_record.needs_recheck",
                                             "actor_request.found_by",
+                                            "actor_request.snapshot_with",
                                             "actor_record.changed_at_ms",
                                             "actor_details.changed_at",
                                             "count_response.indexes",
@@ -359,14 +360,14 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
-                        timer_row, effect_row, dead_letter, garbage_row, ask_row, history_entry, waiting_ask,
-                        call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
-                        push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
-                        list_response, count_response, actor_details, repair_result, kv::wire::command,
-                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value,
-                        envelope, partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row,
-                        staging_row, promise_ticket, promise_row, result_row, purged_ask>();
+  return filled_samples<
+    write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt, timer_row, effect_row,
+    dead_letter, garbage_row, ask_row, history_entry, waiting_ask, call_outcome, detail::table_head, host_task,
+    request_batch_result, continuation, change_list, push_result, store_query, receipt_check, bundle_result,
+    cleanup_entry, inspection_query, list_response, count_response, actor_details, repair_result, kv::wire::command,
+    kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value, envelope,
+    partition_time, catalog, type_suspensions, metadata_copy, commit_batch, receipt_row, staging_row, promise_ticket,
+    promise_row, result_row, purged_ask, vote, intent_row, decision_row>();
 }
 
 named_samples samples_of_small_formats() {

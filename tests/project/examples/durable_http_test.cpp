@@ -548,7 +548,7 @@ CAF_TEST(each route needs its permission and a credential with prefixes gets onl
 
 CAF_TEST(only an administrator retries or deletes a dead letter and each id works once) {
   auto ids = make_dead_letters(5);
-  auto next = request(2, "GET", "/v1/actors/account/ann?limit=3").content["sections"][1]["next"].get<std::string>();
+  auto next = request(2, "GET", "/v1/actors/account/ann?limit=3").content["sections"][2]["next"].get<std::string>();
   CAF_CHECK(request(1, "GET", next).content["sections"][0]["items"][0]["problem"] == ids[3]);
   CAF_CHECK(ends(0, "--section dead_letters", "show account ann --count 3"));
   CAF_CHECK(ends(0, "problem:  " + ids[4], "show account ann --section dead_letters"));

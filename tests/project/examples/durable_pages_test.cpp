@@ -33,6 +33,10 @@ namespace releases_page {
 #include "durable_releases_page.inc"
 } // namespace releases_page
 
+namespace transactions_page {
+#include "durable_transactions_page.inc"
+} // namespace transactions_page
+
 namespace {
 
 template <class Response>
@@ -183,4 +187,15 @@ CAF_TEST(the auction is awaited and watched) {
   CAF_CHECK_EQUAL(response_in(house.await(bids)).size(), 1U);
   house.run_for(1s);
   CAF_CHECK_EQUAL(out.str(), "0 bids\n1 bids\n");
+}
+
+CAF_TEST(a transfer that its receiver rejects leaves both accounts unchanged) {
+  using namespace transactions_page;
+  durable_cluster<account> bank{{.partitions = 4}};
+  response_in(bank.call<account>("ann", credit{5000}));
+  response_in(bank.call<account>("bob", credit{9000}));
+  response_in(bank.call<account>("ann", transfer{"bob", 600}));
+  CAF_CHECK(ends_with(status::rejected, bank.call<account>("ann", transfer{"bob", 600})));
+  auto both = response_in(bank.run(read_both(bank.client())));
+  CAF_CHECK(*both.at(0).result == 4400 && *both.at(1).result == 9600);
 }

@@ -32,4 +32,11 @@ void run_races(std::uint64_t seed, bank_stats& sum);
 /// a plain model.
 void run_indexes(std::uint64_t seed, bank_stats& sum);
 
+/// Transactions, reads and snapshot reads under the same faults, sometimes with an operator. The history must be strictly
+/// serializable, and no lock may remain.
+void run_transactions(std::uint64_t seed, bank_stats& sum);
+
+/// A backup during transactions with skewed clocks. Its export and its restored cluster must have each wholly or not at all.
+void run_transaction_backup(std::uint64_t seed, bank_stats& sum);
+
 } // namespace durable_test

@@ -15,9 +15,10 @@
 
 namespace {
 
-/// Returns the error of the first seed that fails with this bug. Empty: none does.
+/// Returns the error of the first seed that fails with this bug, and with these words. Empty: none does.
 std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
-                            decltype(&durable_test::run_bank) run = durable_test::run_bank) {
+                            decltype(&durable_test::run_bank) run = durable_test::run_bank,
+                            std::string_view words = {}) {
   kommander::sim::active_bug = bug;
   durable_test::bank_stats ignored;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -25,7 +26,8 @@ std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
       run(seed, ignored);
     } catch (const std::exception& why) {
       CAF_MESSAGE(bug << ", seed " << seed << ": " << why.what());
-      return why.what();
+      if (std::string_view{why.what()}.find(words) != std::string_view::npos)
+        return why.what();
     }
   }
   return {};
@@ -221,6 +223,14 @@ CAF_TEST(tests find actors that an index or a query misses) {
   check_found_by("query-omits-split-range", "durable_index_builder", "a query with a stale map covers each key once");
 }
 
+CAF_TEST(the histories show bugs in transactions) {
+  for (const auto* bug : {"lost-intent", "lost-decision", "stale-vote", "enlisted-message-overtakes"})
+    CAF_CHECK_NOT_EQUAL(first_complaint(bug, 150, durable_test::run_transactions), "");
+  for (const auto* bug : {"read-past-lock", "write-skew"})
+    CAF_CHECK_NOT_EQUAL(first_complaint(bug, 150, durable_test::run_transactions, "not strictly serializable"), "");
+  CAF_CHECK_NOT_EQUAL(first_complaint("decision-before-its-commit", 100, durable_test::run_transaction_backup), "");
+}
+
 /// It also shows that the copies are sound without a bug.
 CAF_TEST(the fence protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");
@@ -230,10 +240,12 @@ CAF_TEST(discarded batches alone do no harm) {
   kommander::sim::active_bug = "harmless-discard";
   CAF_CHECK(durable_test::run_seeds(durable_test::run_bank, 6, {}));
   CAF_CHECK(durable_test::run_seeds(durable_test::run_orders, 3, {}));
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_transactions, 6, {}));
 }
 
 CAF_TEST(deferred runs and dropped records do no harm) {
   kommander::sim::active_bug = "harmless-deferral";
   CAF_CHECK(durable_test::run_seeds(durable_test::run_bank, 6, {}));
   CAF_CHECK(durable_test::run_seeds(durable_test::run_orders, 3, {}));
+  CAF_CHECK(durable_test::run_seeds(durable_test::run_transactions, 6, {}));
 }

@@ -32,6 +32,11 @@ struct finish_work {
 };
 KOMMANDER_FIELDS(finish_work, id)
 
+struct start_shift {
+  std::string with;
+};
+KOMMANDER_FIELDS(start_shift, with)
+
 struct clock_in {};
 KOMMANDER_FIELDS(clock_in)
 
@@ -42,6 +47,8 @@ struct clerk {
   std::map<std::string, promise<std::string>> open;
   std::map<std::string, std::string> outcomes;
 
+  static inline std::function<void()> on_clock_in; ///< Runs once.
+
   void on(const delegate_work& order, context& here) {
     here.ask<clerk>(order.to, order.what);
   }
@@ -50,8 +57,14 @@ struct clerk {
     return open[request.id] = here.make_promise<std::string>();
   }
 
+  void on(const start_shift& order, context& here) {
+    here.transact<clerk>(order.with, clock_in{});
+  }
+
   void on(const clock_in&) {
     outcomes["shift"] = "begun";
+    if (on_clock_in)
+      std::exchange(on_clock_in, {})();
   }
 
   void on(const finish_work& order) {
@@ -70,7 +83,7 @@ struct clerk {
   }
 };
 KOMMANDER_FIELDS(clerk, open, outcomes)
-KOMMANDER_DURABLE(clerk, delegate_work, work, clock_in, finish_work, get_outcomes)
+KOMMANDER_DURABLE(clerk, delegate_work, work, start_shift, clock_in, finish_work, get_outcomes)
 
 struct binder {
   std::string label;
@@ -232,6 +245,24 @@ CAF_TEST(more lost asks than one run can probe all end) {
   auto all = outcomes();
   CAF_CHECK_EQUAL(std::ranges::count(all, ';'), 1201);
   CAF_CHECK(all.find("unknownunknown") == std::string::npos && all.find("rejected") == std::string::npos);
+}
+
+CAF_TEST(an intent whose commit may be lost becomes a dead letter) {
+  using namespace salvage_test;
+  x.move_leader(asker_partition, 1);
+  x.move_leader(receiver_partition, 2);
+  copy(asker_partition);
+  x.run_for(1s);
+  clerk::on_clock_in = [this] { x.lose<node_call>(); }; // the decision
+  must(x.call<clerk>(asker, start_shift{receiver}, {.node = 1}));
+  restore(asker_partition);
+  auto problems = restored->problems();
+  CAF_REQUIRE_EQUAL(problems.size(), 1U);
+  CAF_CHECK(problems[0].kind == problem_kind::dead_letter && problems[0].message == "clock_in");
+  CAF_CHECK_EQUAL(must(restored->call<clerk>(receiver, get_outcomes{})), "");
+  must(restored->retry(problems[0]));
+  restored->wait_until_idle();
+  CAF_CHECK_EQUAL(must(restored->call<clerk>(receiver, get_outcomes{})), "shift: begun; ");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

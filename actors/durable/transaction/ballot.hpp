@@ -1,0 +1,39 @@
+/// The votes of one attempt of a transaction (README.md). Pure.
+#pragma once
+
+#include "actors/durable/storage/rows.hpp"
+
+namespace kommander::durable {
+
+/// Returns the vote that rejects a transaction of this size. Unset if it is within the limit.
+std::optional<vote> check_transaction_size(std::size_t size);
+
+class ballot {
+public:
+  /// `participants` are in the order of their enlistment. `own_size` is that of the coordinator's changes.
+  ballot(std::vector<durable_id> participants, std::size_t own_size);
+
+  /// Ignores a second vote of the same participant.
+  void add(const durable_id& participant, vote cast);
+
+  /// Returns `prepared` once all participants are, or else the vote that ends the attempt. Unset while it is undecided.
+  [[nodiscard]] std::optional<vote> result() const;
+
+  /// Returns the participants that have not declined, and so may be locked or wait for a lock.
+  [[nodiscard]] std::vector<durable_id> possibly_locked() const;
+
+  /// These two need the result `prepared`.
+  [[nodiscard]] std::vector<prepared_intent> intents() const;
+  [[nodiscard]] std::vector<bytes> responses() const;
+
+private:
+  struct entry {
+    durable_id participant;
+    std::optional<vote> cast = {};
+  };
+
+  std::vector<entry> entries_;
+  std::size_t size_;
+};
+
+} // namespace kommander::durable
