@@ -6,7 +6,7 @@ set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # as an application doe
 add_executable(kommander-bench EXCLUDE_FROM_ALL main.cpp cases.cpp cluster.cpp disk.cpp failover.cpp idle.cpp load.cpp
                node.cpp nodes_together.cpp process.cpp report.cpp restore.cpp
                durable/callers.cpp durable/faults.cpp durable/nodes.cpp durable/observer.cpp durable/postgres.cpp durable/rows.cpp
-               durable/size.cpp durable/stories.cpp durable/workload.cpp
+               durable/size.cpp durable/smallbank.cpp durable/stories.cpp durable/workload.cpp
                store/grpc.cpp store/http.cpp store/library.cpp store/relay.cpp store/rows.cpp store/sockets.cpp store/systems.cpp
                store/traffic.cpp
                ../support/certificates.cpp ../support/child.cpp)

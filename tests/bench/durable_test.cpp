@@ -32,6 +32,13 @@ CAF_TEST(the rows on indexes pass their check of all entries) {
   CAF_CHECK(run.rows["backfill"].at("stored_actors").get<int>() == 600);
 }
 
+CAF_TEST(contended transactions across partitions keep the total) {
+  auto run =
+    test::run_bench({"--mode", "durable", "--actors", "600", "--postgres", "skip", "--row", "smallbank-hot-3"});
+  CAF_REQUIRE(run.end == test::ending{});
+  CAF_CHECK(run.rows["smallbank-hot-3"].at("per_second").get<double>() > 0);
+}
+
 CAF_TEST(every account is exact after kills and pauses and splits and merges at full rate) {
   auto run = test::run_bench({"--mode", "durable", "--actors", "500", "--row", "split", "faults"});
   CAF_REQUIRE(run.end == test::ending{});

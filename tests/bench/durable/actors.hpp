@@ -89,6 +89,65 @@ inline std::string account_name(std::uint64_t number) {
   return "account" + std::to_string(number);
 }
 
+// -- SmallBank ---------------------------------------------------------------------------------------------------------
+
+inline constexpr std::int64_t smallbank_opening_cents = 10'000;
+
+enum class smallbank_kind : std::uint8_t { deposit_checking, transact_savings, write_check, send_payment, amalgamate };
+KOMMANDER_ENUM(smallbank_kind, deposit_checking, transact_savings, write_check, send_payment, amalgamate)
+
+struct smallbank_order {
+  smallbank_kind kind = {};
+  std::string other;
+};
+KOMMANDER_FIELDS(smallbank_order, kind, other)
+
+struct receive_payment {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(receive_payment, cents)
+
+/// Returns by how much transfers have changed the two balances. The sum over all customers is 0.
+struct get_net_balance {};
+KOMMANDER_FIELDS(get_net_balance)
+
+struct customer {
+  std::int64_t checking = smallbank_opening_cents;
+  std::int64_t savings = smallbank_opening_cents;
+  std::int64_t paid_in = 2 * smallbank_opening_cents;
+
+  std::int64_t on(const smallbank_order& order, context& here) {
+    if (order.kind == smallbank_kind::deposit_checking) {
+      pay_in(checking, 13);
+    } else if (order.kind == smallbank_kind::transact_savings) {
+      pay_in(savings, 20);
+    } else if (order.kind == smallbank_kind::write_check) {
+      pay_in(checking, checking + savings < 5 ? -6 : -5);
+    } else if (order.kind == smallbank_kind::amalgamate) {
+      here.transact<customer>(order.other, receive_payment{std::exchange(checking, 0) + std::exchange(savings, 0)});
+    } else if (checking >= 5) {
+      checking -= 5;
+      here.transact<customer>(order.other, receive_payment{5});
+    }
+    return checking;
+  }
+
+  std::int64_t on(const receive_payment& payment) {
+    return checking += payment.cents;
+  }
+
+  std::int64_t on(const get_net_balance&) const {
+    return checking + savings - paid_in;
+  }
+
+  void pay_in(std::int64_t& balance, std::int64_t cents) {
+    balance += cents;
+    paid_in += cents;
+  }
+};
+KOMMANDER_FIELDS(customer, checking, savings, paid_in)
+KOMMANDER_DURABLE(customer, smallbank_order, receive_payment, get_net_balance)
+
 // -- stories ----------------------------------------------------------------------------------------------------------
 
 inline constexpr std::uint64_t story_tags = 1000, story_authors = 10'000;

@@ -52,7 +52,7 @@ durable_node start_accounts(caf::actor_system& system, raft_config config, const
     return spawn_durable<account, crawler, probe, story>(system, std::move(config), settings).value();
   if (options.stories == "plain")
     return spawn_durable<account, crawler, probe, plain_story>(system, std::move(config), settings).value();
-  return spawn_durable<account, crawler, probe>(system, std::move(config), settings).value();
+  return spawn_durable<account, crawler, customer, probe>(system, std::move(config), settings).value();
 }
 
 } // namespace

@@ -32,6 +32,33 @@ synchronous_commit = on
 synchronous_standby_names = 'ANY 1 (*)'
 )";
 
+/// The same rules as `customer`. The rows of a transfer are locked in the order of their ids, which avoids deadlocks.
+constexpr auto smallbank_schema = R"(
+CREATE TABLE customers (id bigint PRIMARY KEY, checking bigint, savings bigint) WITH (fillfactor = 80);
+CREATE FUNCTION smallbank(percent bigint, a bigint, b bigint) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE cents bigint;
+BEGIN
+  IF percent >= 85 OR a = b THEN
+    SELECT checking + savings INTO cents FROM customers WHERE id = a;
+  ELSIF percent < 15 THEN
+    UPDATE customers SET checking = checking + 13 WHERE id = a;
+  ELSIF percent < 30 THEN
+    UPDATE customers SET savings = savings + 20 WHERE id = a;
+  ELSIF percent < 45 THEN
+    UPDATE customers SET checking = checking - 5 - (checking + savings < 5)::int WHERE id = a;
+  ELSIF percent < 70 THEN
+    SELECT checking INTO cents FROM customers WHERE id = a;
+    UPDATE customers SET checking = checking + CASE id WHEN a THEN -5 ELSE 5 END WHERE id IN (a, b) AND cents >= 5;
+  ELSE
+    SELECT checking + savings INTO cents FROM customers WHERE id = a;
+    UPDATE customers SET checking = CASE id WHEN a THEN 0 ELSE checking + cents END,
+                         savings = CASE id WHEN a THEN 0 ELSE savings END WHERE id IN (a, b);
+  END IF;
+  RETURN cents;
+END $$;
+ALTER DATABASE postgres SET default_transaction_isolation = serializable;
+)";
+
 constexpr uid_t nobody = 65'534;
 
 /// PostgreSQL does not run as root.
@@ -95,7 +122,7 @@ public:
     std::ofstream{script} << "\\set a random(1, " << plan.accounts << ")\n\\set b random(1, " << plan.accounts
                           << ")\n\\set key random(1, 1000000000000000)\n"
                           << plan.script << ";\n";
-    auto output = run({programs_ + "/pgbench", "--no-vacuum", "--protocol=prepared", "--max-tries=10", "--jobs=2",
+    auto output = run({programs_ + "/pgbench", "--no-vacuum", "--protocol=prepared", "--max-tries=1000", "--jobs=2",
                        "--client=" + std::to_string(connections),
                        "--time=" + std::to_string(std::lround(std::ceil(seconds))), "--file=" + script, primary_});
     auto at = output.find("tps = ");
@@ -173,6 +200,10 @@ postgres_result measure_postgres(const postgres_plan& plan) {
                     + ");"
                       "CREATE INDEX ON stories (tag, created); CREATE INDEX ON stories (author, created);"
                       "CREATE INDEX ON stories (created); ANALYZE stories");
+  if (plan.has_customers)
+    cluster.execute(smallbank_schema
+                    + ("INSERT INTO customers SELECT generate_series(1, " + std::to_string(plan.accounts))
+                    + "), 10000, 10000; ANALYZE customers");
   // A connection is a process, so a pool can beat a connection for each caller. These trials are also the warm-up.
   postgres_result best{.version = cluster.execute("SHOW server_version"), .connections = plan.connections_max};
   const auto most = plan.connections_max;

@@ -28,6 +28,10 @@ inline constexpr auto insert_story =
   "VALUES ('tag' || :key::bigint % 1000, :key::bigint / 1000 % 10000, repeat('t', 60)) RETURNING created";
 inline constexpr auto read_page =
   "SELECT * FROM stories WHERE tag = 'tag' || :key::bigint % 1000 ORDER BY created DESC LIMIT 20";
+inline constexpr auto smallbank = "SELECT smallbank(:key::bigint % 100, :a, :b)";
+inline constexpr auto skewed_smallbank = "\\set a case when random(1, 10) <= 9 then random(1, 100) else :a end\n"
+                                         "\\set b case when random(1, 10) <= 9 then random(1, 100) else :b end\n"
+                                         "SELECT smallbank(:key::bigint % 100, :a, :b)";
 } // namespace sql
 
 struct postgres_plan {
@@ -35,7 +39,8 @@ struct postgres_plan {
   std::string script;
   std::uint64_t accounts = 0;
   bool prefilled = true;
-  bool has_stories = false; ///< If true, there are as many stories with three indexes.
+  bool has_stories = false;   ///< If true, there are as many stories with three indexes.
+  bool has_customers = false; ///< If true, there are as many customers of SmallBank, and transactions are serializable.
   std::size_t connections_max = 1;
   double seconds = 0; ///< Rounded up to whole seconds.
 };

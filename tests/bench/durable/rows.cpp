@@ -10,6 +10,7 @@
 #include "tests/bench/durable/observer.hpp"
 #include "tests/bench/durable/postgres.hpp"
 #include "tests/bench/durable/size.hpp"
+#include "tests/bench/durable/smallbank.hpp"
 #include "tests/bench/durable/stories.hpp"
 #include "tests/bench/durable/workload.hpp"
 
@@ -26,7 +27,7 @@ struct durable_row;
 using row_function = double(const bench_options&, const durable_row&, json_line&);
 row_function measure_requests, measure_http, measure_hops, measure_split, measure_overload;
 
-row_function measure_indexed_inserts, measure_indexed_pages;
+row_function measure_indexed_inserts, measure_indexed_pages, measure_transactions;
 
 struct durable_row {
   std::string name;
@@ -63,6 +64,19 @@ std::vector<durable_row> index_rows() {
     story_row("pages-8", measure_indexed_pages, sql::read_page, 0, 8),
     story_row("pages-64", measure_indexed_pages, sql::read_page, 0, 64),
     {.name = "backfill", .actors = 1'000'000, .warm_up_seconds = 1, .by_default = false, .print = measure_backfill}};
+}
+
+std::vector<durable_row> transaction_rows() {
+  auto row = [](const char* name, const char* script, double goal, std::uint32_t partitions) {
+    return durable_row{.name = name,
+                       .script = script,
+                       .goal = goal,
+                       .measure = measure_transactions,
+                       .partitions = partitions,
+                       .by_default = false};
+  };
+  return {row("smallbank", sql::smallbank, 1.5, 1), row("smallbank-3", sql::smallbank, 0.7, 3),
+          row("smallbank-hot", sql::skewed_smallbank, 1.5, 1), row("smallbank-hot-3", sql::skewed_smallbank, 0.7, 3)};
 }
 
 std::vector<durable_row> account_rows() {
@@ -121,6 +135,7 @@ std::vector<durable_row> account_rows() {
 std::vector<durable_row> durable_rows() {
   auto all = account_rows();
   std::ranges::move(index_rows(), std::back_inserter(all));
+  std::ranges::move(transaction_rows(), std::back_inserter(all));
   return all;
 }
 
@@ -182,6 +197,10 @@ double measure_indexed_inserts(const bench_options& options, const durable_row& 
 
 double measure_indexed_pages(const bench_options& options, const durable_row& row, json_line& line) {
   return measure_pages(options, row.in_flight, line);
+}
+
+double measure_transactions(const bench_options& options, const durable_row& row, json_line& line) {
+  return measure_smallbank(options, row.in_flight, row.script == sql::skewed_smallbank, line);
 }
 
 double measure_http(const bench_options& options, const durable_row& row, json_line& line) {
@@ -327,6 +346,7 @@ double add_postgres(const bench_options& options, const durable_row& row, json_l
                       .accounts = options.actors,
                       .prefilled = options.actors <= prepared_accounts_max,
                       .has_stories = row.measure == measure_indexed_inserts || row.measure == measure_indexed_pages,
+                      .has_customers = row.measure == measure_transactions,
                       .connections_max = row.in_flight / row.requests_per_statement,
                       .seconds = std::min(options.seconds, 10.0)});
   got.per_second *= static_cast<double>(row.requests_per_statement);
