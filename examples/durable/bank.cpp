@@ -52,8 +52,10 @@ void transfer_until_signal(kommander::service& app, const kommander::durable_cli
   std::atomic<std::uint64_t> transfers = 0;
   auto work = [&](std::stop_token end, unsigned seed) {
     for (std::mt19937_64 random{seed}; !end.stop_requested();) {
-      transfer order{name_of(random()), static_cast<std::int64_t>(1 + random() % 100)};
-      if (auto sent = call(bank.actor<account>(name_of(random())), order); !sent)
+      auto from = random() % accounts;
+      auto to = from + 1 + random() % (accounts - 1);
+      transfer order{name_of(to), static_cast<std::int64_t>(1 + random() % 100)};
+      if (auto sent = call(bank.actor<account>(name_of(from)), order); !sent)
         print_line("a transfer has failed: " + sent.error().message); // the total holds whatever the outcome
       else if (auto count = ++transfers; count % 500 == 0)
         print_line(std::to_string(count) + " transfers");
@@ -77,8 +79,8 @@ void generate_load(kommander::service& app, const std::string& addresses) {
   print_line("before: " + std::to_string(before) + " cents in " + std::to_string(accounts) + " accounts");
   transfer_until_signal(app, bank);
   auto after = total_balance(bank);
-  for (auto tries = 0; after < before && tries < 600; ++tries, after = total_balance(bank))
-    std::this_thread::sleep_for(100ms); // a credit in flight is in neither account
+  for (auto tries = 0; after != before && tries < 600; ++tries, after = total_balance(bank))
+    std::this_thread::sleep_for(100ms); // a transfer that has timed out may commit between two of the reads
   print_line("after: " + std::to_string(after) + " cents in " + std::to_string(accounts) + " accounts");
   if (after != before)
     throw std::runtime_error{"the sum of money has changed"};

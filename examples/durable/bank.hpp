@@ -1,4 +1,4 @@
-/// A bank: each account is a durable actor. It shows messages between actors, timers and effects.
+/// A bank: each account is a durable actor. It shows a transaction, messages between actors, timers and effects.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -42,8 +42,10 @@ struct account {
   }
 
   std::int64_t on(const transfer& order, kommander::context& here) {
-    here.send<account>(order.to, credit{order.cents}); // exactly once, in any partition
-    return withdraw(order.cents);                      // a rejection also cancels the message
+    if (order.to == here.name())
+      throw kommander::rejection{"a transfer needs two different accounts"};
+    here.transact<account>(order.to, credit{order.cents}); // both accounts change, or neither does
+    return withdraw(order.cents);
   }
 
   void on(const credit& order) {
@@ -58,7 +60,7 @@ struct account {
   }
 
   void on(const capture& order, kommander::context& here) {
-    here.send<account>(order.to, credit{end_reservation(order.id)});
+    here.send<account>(order.to, credit{end_reservation(order.id)}); // exactly once, soon after the commit
     here.cancel(order.id);
   }
 

@@ -88,6 +88,16 @@ public:
     return true;
   }
 
+  /// The receiver gets a message, instead of taking part in a transaction.
+  void pay_by_message(const std::string& from, const std::string& to, std::int64_t cents) {
+    if (!insist(from, example::bank::reserve{"payment", cents, 1h})
+        || !insist(from, example::bank::capture{"payment", to}))
+      throw test_failure{"a payment of " + from + " is rejected"};
+    std::lock_guard lock{mutex_};
+    owned_[from] -= cents;
+    owned_[to] += cents;
+  }
+
   /// Ends the load, and waits until the accounts and the mails equal the books. Returns a line per difference.
   std::string verdict() {
     ends_ = true;
@@ -392,7 +402,7 @@ CAF_TEST(the bank keeps each cent in a rolling upgrade in which the old release 
     };
     CAF_CHECK(fails_as_unknown(load.bank.actor<account>("ann"), transfer{"ann", 1}, "newer release"));
     CAF_CHECK(fails_as_unknown(load.bank.actor<next_account>("bob"), next_bank::allow_overdraft{1}, "allow_overdraft"));
-    CAF_CHECK(load.pay("bob", "ann", 1)); // the credit waits for a leader that knows the account
+    load.pay_by_message("bob", "ann", 1); // the credit waits for a leader that knows the account
 
     upgrade(servers, user, 2);
     upgrade(servers, user, 1);

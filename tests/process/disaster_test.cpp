@@ -100,7 +100,11 @@ public:
         for (std::mt19937_64 random{seed}; !stops_; std::this_thread::sleep_for(2ms)) {
           auto from = bank_.actor<bank::account>(std::to_string(random() % bank_accounts));
           bank::transfer order{std::to_string(random() % bank_accounts), static_cast<std::int64_t>(1 + random() % 9)};
-          transfers_ += call(from, order) ? 1 : 0;
+          auto id = std::to_string(++reservations_);
+          if (seed > 0)
+            transfers_ += call(from, order) ? 1 : 0;
+          else if (call(from, bank::reserve{id, order.cents, 1h})) // the cuts must also meet messages
+            transfers_ += call(from, bank::capture{id, order.to}) ? 1 : 0;
         }
       }));
   }
@@ -124,7 +128,7 @@ public:
     for (auto i = 0; i < bank_accounts; ++i)
       CAF_REQUIRE(eventually([&] {
         auto funds = call(bank_.actor<bank::account>(std::to_string(i)), bank::get_funds{});
-        sum += funds ? funds->available : 0;
+        sum += funds ? funds->available + funds->reserved : 0;
         return funds.ok();
       }));
     return sum;
@@ -143,6 +147,7 @@ private:
   durable_client bank_;
   std::atomic<bool> stops_{false};
   std::atomic<std::uint64_t> transfers_{0};
+  std::atomic<std::uint64_t> reservations_{0};
   std::vector<std::future<void>> threads_;
 };
 

@@ -49,6 +49,14 @@ struct account : example::bank::account {
       std::abort();
   }
 
+  /// The credit is a message here, so that it waits for a suspended receiver.
+  std::int64_t on(const transfer& order, kommander::context& here) {
+    if (order.cents > balance)
+      throw kommander::rejection{"not enough money"};
+    here.send<account>(order.to, credit{order.cents});
+    return balance -= order.cents;
+  }
+
   void on(const credit& order) = delete;
 
   void on(const credit& order, kommander::context& here) {

@@ -206,9 +206,14 @@ CAF_TEST(the commands of the page give the exact total during transfers) {
   std::vector<std::jthread> customers;
   for (std::uint64_t seed = 0; seed < 4; ++seed)
     customers.emplace_back([this, seed](const std::stop_token& token) {
-      for (std::mt19937_64 random{seed}; !token.stop_requested();)
-        std::ignore = call(actors->actor<bank::account>(std::to_string(random() % accounts)),
-                           bank::transfer{std::to_string(random() % accounts), 3});
+      for (std::mt19937_64 random{seed}; !token.stop_requested();) {
+        auto from = actors->actor<bank::account>(std::to_string(random() % accounts));
+        auto to = std::to_string(random() % accounts);
+        if (seed % 2 == 0)
+          std::ignore = call(from, bank::transfer{to, 3});
+        else if (auto id = std::to_string(random()); call(from, bank::reserve{id, 3, 1h}))
+          std::ignore = call(from, bank::capture{id, to});
+      }
     });
   const std::string page = "examples/ctl/export.md";
   auto total = test::blocks_in(read_file(KOMMANDER_SOURCE_DIR "/" + page), "sql").at(0);
@@ -238,7 +243,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
   CAF_CHECK_EQUAL(select("all.db", "SELECT actor, key, cents, key_2 FROM specimen_postings ORDER BY key"),
                   "full|[\"a\",-1]|9|k\nfull|[\"b\",2]|0|");
   CAF_CHECK_EQUAL(select("all.db", "SELECT * FROM specimen_names_2"), "full|red|rot");
-  CAF_CHECK_EQUAL(select("all.db", "SELECT consistent, warnings FROM kommander_export"), "1|[]");
+  CAF_CHECK_EQUAL(select("all.db", "SELECT consistent, json_array_length(warnings) FROM kommander_export"), "1|1");
 
   output_of("kommanderctl backup export all lines/ --format jsonl");
   CAF_CHECK_EQUAL(output_of("grep full lines/specimen.jsonl"),
@@ -255,7 +260,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
                   R"("postings":0,"names":0})");
 }
 
-CAF_TEST(open work is exported and garbage is not) {
+CAF_TEST(open work is exported and garbage is not ) {
   if (lacks_sqlite())
     return;
   start<purse>();

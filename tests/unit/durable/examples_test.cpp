@@ -437,7 +437,8 @@ order_names find_orders(testing::basic_durable_cluster& nodes, const Condition& 
 } // namespace
 
 CAF_TEST(each account of the bank has what its responses say and each deposit has its mail) {
-  run_seeds<bank_run>({"transferred", "not enough money", "captured", "expired"});
+  run_seeds<bank_run>(
+    {"transferred", "not enough money", "a transfer needs two different accounts", "captured", "expired"});
 }
 
 CAF_TEST(each job of the queue is finished once or fails after its last attempt) {
