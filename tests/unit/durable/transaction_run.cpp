@@ -329,8 +329,23 @@ private:
       start_read(any_of(names));
     else if (choice == 4 && !transfers.empty() && may_repeat(transfers.rbegin()->second))
       send(transfers.rbegin()->second);
+    else if (choice == 5)
+      send_skewed_pair();
     else
       send(add_transfer());
+  }
+
+  /// Each transaction reads the ledger that the other changes, so one of them must see that change.
+  void send_skewed_pair() {
+    auto first = draw(names.size());
+    auto name_at = [&](std::size_t offset) { return names[(first + offset) % names.size()]; };
+    for (std::size_t side = 0; side < 2; ++side) {
+      auto id = ++last_id;
+      transfer content{{id}, {{name_at(2 + side), posting{id}}}, {name_at(3 - side)}};
+      sent_transfer next{name_at(side), content, trigger::request, name_at(side)};
+      next.times.invoked = ++moment;
+      send(transfers.emplace(id, std::move(next)).first->second);
+    }
   }
 
   bool may_repeat(const sent_transfer& earlier) {
