@@ -195,6 +195,7 @@ nav:
           - tests/stories/README.md
           - tests/sim/README.md
           - tests/model/README.md
+          - tests/model/transactions.md
           - tests/failures/README.md
           - tests/process/soak/README.md
           - tests/project/kubernetes/README.md
