@@ -193,10 +193,11 @@ void handler_invoker::unload() {
 }
 
 void handler_invoker::set_state(std::optional<bytes> state) {
-  if (state)
+  if (state) {
     throw_if_error(check_size("the state", state->size(), durable_state_bytes_max));
-  update_indexes(state);
-  if (!state) {
+    update_indexes(*state);
+  } else { // `destroy` must always pass, and the state's share of the log entry is free for it
+    remove_index_entries();
     erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
     auto erase_own = [this](row_kind kind, std::size_t inline_rows) {
       erase_lazily(rows_.name(kind, encode_number(record_.incarnation)),

@@ -198,7 +198,8 @@ private:
   [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
   void record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions);
   void release_name(effect_row& effect);
-  void update_indexes(const std::optional<bytes>& state); // indexes.cpp
+  void update_indexes(const bytes& state); // indexes.cpp
+  void remove_index_entries();
   void require_write(const char* action) const;
   void find_broken_promises();
   actor_response respond_with_promise(const detail::durable_handler& handler, const bytes& returned);

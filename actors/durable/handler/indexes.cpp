@@ -5,7 +5,26 @@
 
 namespace kommander::durable {
 
-void handler_invoker::update_indexes(const std::optional<bytes>& state) {
+/// The entries are looked up, because a corrupt state would not tell them.
+void handler_invoker::remove_index_entries() {
+  if (indexes_ == nullptr || !record_.state)
+    return;
+  for (const auto& index : indexes_->indexes) {
+    if (index.type != self().type)
+      continue;
+    const auto prefix = prefix_of(index);
+    std::vector<std::string> entries;
+    rows_.scan(prefix, end_of_prefix(prefix), [&](const std::string& name, const bytes&) {
+      if (actor_at(name) == self().name) // another actor may have the same key hash
+        entries.push_back(name);
+      return true;
+    });
+    for (auto& name : entries)
+      rows_.erase(std::move(name));
+  }
+}
+
+void handler_invoker::update_indexes(const bytes& state) {
   auto changes_for = [&](const index_definition& index) {
     const auto& type = context_.app->find(self().type)->state_shape();
     auto found = index_changes(index, self().name, type, record_.state, state);
@@ -25,7 +44,7 @@ void handler_invoker::update_indexes(const std::optional<bytes>& state) {
   for (const auto& index : indexes_->indexes)
     if (index.type == self().type)
       std::ranges::move(changes_for(index), std::back_inserter(changes));
-  if (state && !changes.empty()) { // `destroy` must always pass, and the state's share of the entry is free for it
+  if (!changes.empty()) {
     std::size_t size = 0;
     for (const auto& each : changes)
       size += each.name.size() + change_overhead_bytes;

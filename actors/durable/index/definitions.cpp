@@ -231,21 +231,23 @@ failure_or<std::vector<std::string>> entries_of(const index_definition& index, c
 
 failure_or<std::vector<row_change>> index_changes(const index_definition& index, const std::string& actor,
                                                   const detail::shape& type, const std::optional<bytes>& before,
-                                                  const std::optional<bytes>& after) {
+                                                  const bytes& after) {
   const std::vector<field_values> none{field_values{}};
   auto old_values = before ? values_of(index, type, *before) : none;
-  auto new_values = after ? values_of(index, type, *after) : none;
+  if (!old_values)
+    return old_values.error();
+  auto new_values = values_of(index, type, after);
   if (!new_values)
     return new_values.error();
   std::vector<row_change> changes;
   // This comes first, so that an actor that had exceeded a limit before the index existed can still change other fields.
-  if (old_values && *old_values == *new_values)
+  if (*old_values == *new_values)
     return changes;
   auto added = entries_of(index, actor, *new_values);
   if (!added)
     return added.error();
-  // A state that is unreadable or beyond a limit has never had entries.
-  auto stored = entries_of(index, actor, old_values ? *old_values : none);
+  // A state beyond a limit has never had entries.
+  auto stored = entries_of(index, actor, *old_values);
   auto removed = stored ? *std::move(stored) : std::vector<std::string>{};
   for (const auto& name : removed)
     if (!std::ranges::binary_search(*added, name))

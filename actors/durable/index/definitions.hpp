@@ -69,10 +69,11 @@ failure_or<std::vector<std::string>> entries_of(const index_definition& index, c
 failure_or<std::vector<std::string>> entries_of(const index_definition& index, const std::string& actor,
                                                 const detail::shape& type, const bytes& state);
 
-/// Returns the changes that keep an index in step with a state. Fails if the new entries exceed a limit.
+/// Returns the changes that keep an index in step with a state. Fails if a state is unreadable, or the new entries exceed
+/// a limit.
 failure_or<std::vector<row_change>> index_changes(const index_definition& index, const std::string& actor,
                                                   const detail::shape& type, const std::optional<bytes>& before,
-                                                  const std::optional<bytes>& after);
+                                                  const bytes& after);
 
 /// Returns the prefix of the rows of an index. The rest of such a name is a *position*: the values and the actor's name.
 std::string prefix_of(const index_definition& index);

@@ -106,6 +106,24 @@ CAF_TEST(entries commit with their actor and only a changed field writes any) {
   CAF_CHECK_EQUAL(rows.count(row_kind::index_entry), 0U);
 }
 
+CAF_TEST(destroy removes the entries of a corrupt state and no others) {
+  declare_index();
+  const std::vector<std::pair<durable_id, bytes>> damaged{{ann, bytes{"\x04\xff"}}, {bob, encode(add{9})}};
+  fill(0, 1);
+  for (const auto& [actor, state] : damaged) { // the second is readable, but has another value
+    run(batch_of(actor, add{5}));
+    auto& stored = rows.all.at(name_of(row_kind::record, actor));
+    auto record = decode<actor_record>(stored.value).value();
+    record.state = state;
+    stored.value = encode(record);
+    restart();
+    CAF_CHECK_NOT_EQUAL(check(), "");
+    CAF_CHECK(result_of<actor_response>(give(repair_actor{actor, repair_kind::destroy})).code == status::success);
+    CAF_CHECK_EQUAL(find(), "t0 ");
+    CAF_CHECK_EQUAL(check(), "");
+  }
+}
+
 CAF_TEST(a page reads as many rows among many actors as among few) {
   declare_index();
   auto rows_for_page = [&] {
