@@ -105,7 +105,7 @@ kommander_module(durable USES common
          durable/processor/processor.cpp durable/processor/activation.cpp durable/processor/commit_pipeline.cpp durable/processor/commits.cpp
          durable/processor/inputs.cpp durable/processor/local_delivery.cpp durable/storage/receipts.cpp durable/processor/running_effects.cpp durable/processor/runs.cpp
          durable/handler/indexes.cpp durable/index/definitions.cpp durable/index/index_builder.cpp durable/index/index_state.cpp
-         durable/index/index_query.cpp
+         durable/index/index_query.cpp durable/handler/claims.cpp
          durable/handler/transactions.cpp durable/processor/coordinator.cpp durable/processor/participant.cpp
          durable/transaction/ballot.cpp durable/transaction/decision_table.cpp durable/transaction/lock_table.cpp durable/transaction/wait_chain.cpp
          durable/messaging/staging_area.cpp durable/storage/staging_rows.cpp

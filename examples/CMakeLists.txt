@@ -16,7 +16,7 @@ endfunction()
 # The guide's chapters. Readers build them in their own project, so here they are only built for their tests.
 add_custom_target(guide)
 foreach(chapter 1_one_node 2_three_nodes 3_durable_actors 4_timers_and_messages 5_testing 6_state_machine 7_partitions
-        8_second_release 9_production 10_workflows 12_live_data 13_search_test)
+        8_second_release 9_production 10_workflows 12_live_data 13_search_test 14_transactions)
   add_executable(${chapter} EXCLUDE_FROM_ALL guide/${chapter}.cpp)
   target_link_libraries(${chapter} PRIVATE kommander_flags kommander::testing)
   kommander_compile_as(${chapter} actor_test)

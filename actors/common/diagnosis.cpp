@@ -73,6 +73,7 @@ constexpr std::string_view finding_names[] = {
   "report_incomplete",
   "index_blocked",
   "transaction_stalled",
+  "duplicate_keys",
   "restore_paused",
   "unsafe_member_list",
   "upgrade_not_finalized",

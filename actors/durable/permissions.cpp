@@ -161,7 +161,7 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload, cons
     denied = raw_access_error(sender);
   if (denied)
     return *denied;
-  return encode(store_query{encode(*decoded)});
+  return encode_inspection(*decoded);
 }
 
 } // namespace

@@ -101,10 +101,17 @@ struct transaction_id {
 KOMMANDER_FIELDS(transaction_id, started_at, attempt)
 
 /// What has started a transaction. Only an outside request is subject to admission control.
-enum class transaction_origin : std::uint8_t { accepted_work, request, snapshot_read };
+enum class transaction_origin : std::uint8_t { accepted_work, request, snapshot_read, backfill };
 KOMMANDER_OPEN_ENUM(transaction_origin)
 
-/// Runs the enlisted messages of one participant, and locks it. The response is a `vote`.
+/// An actor takes or gives up a value of a unique key (index/unique-keys.md).
+struct claim_change {
+  std::string name; ///< Of the claim row.
+  bool is_release = false;
+};
+KOMMANDER_FIELDS(claim_change, name, is_release)
+
+/// Runs the enlisted messages of one participant or changes the claims in a bucket, and locks that actor. The response is a `vote`.
 struct prepare_request {
   transaction_id id;
   durable_id coordinator;
@@ -112,9 +119,10 @@ struct prepare_request {
   std::vector<packed> messages = {};
   transaction_origin origin = {};
   hlc_timestamp time = {}; ///< Later than the coordinator's handler.
+  std::vector<claim_change> claims = {};
   trace_context trace = {};
 };
-KOMMANDER_FIELDS_AND_TRACE(prepare_request, id, coordinator, participant, messages, origin, time)
+KOMMANDER_FIELDS_AND_TRACE(prepare_request, id, coordinator, participant, messages, origin, time, claims)
 
 enum class vote_kind : std::uint8_t {
   prepared,
@@ -126,12 +134,13 @@ KOMMANDER_OPEN_ENUM(vote_kind)
 
 struct vote {
   vote_kind kind = vote_kind::unavailable;
-  actor_response response = {}; ///< The error or, for a snapshot read, the result.
-  std::uint64_t intent = 0;     ///< The id of the stored intent. 0 within the coordinator's partition.
-  std::uint64_t size = 0;       ///< Counts towards `transaction_bytes_max`.
-  hlc_timestamp time = {};      ///< Later than the entry with the intent.
+  actor_response response = {};          ///< The error or, for a snapshot read, the result.
+  std::uint64_t intent = 0;              ///< The id of the stored intent. 0 within the coordinator's partition.
+  std::uint64_t size = 0;                ///< Counts towards `transaction_bytes_max`.
+  hlc_timestamp time = {};               ///< Later than the entry with the intent.
+  std::vector<claim_change> claims = {}; ///< What the participant's new state needs.
 };
-KOMMANDER_FIELDS(vote, kind, response, intent, size, time)
+KOMMANDER_FIELDS(vote, kind, response, intent, size, time, claims)
 
 /// Ends an attempt at one participant. The response is an `hlc_timestamp`, which is later than the entry that has done so.
 struct decision {

@@ -40,6 +40,7 @@ nav:
       - examples/guide/11_external_services.md
       - examples/guide/12_live_data.md
       - examples/guide/13_search.md
+      - examples/guide/14_transactions.md
   - How-to:
       - include/reference/installing.md
       - examples/starter/README.md
@@ -79,6 +80,7 @@ nav:
           - include/reference/durable-messages.md
           - include/reference/durable-transactions.md
           - include/reference/durable-indexes.md
+          - include/reference/durable-unique-keys.md
           - include/reference/durable-effects.md
           - include/reference/durable-workflows.md
           - include/reference/durable-http.md
@@ -172,6 +174,7 @@ nav:
           - actors/durable/processor.md
           - actors/durable/staging.md
           - actors/durable/index/README.md
+          - actors/durable/index/unique-keys.md
           - actors/durable/transaction/README.md
           - actors/durable/client/README.md
       - Write-ahead log:

@@ -113,6 +113,8 @@ struct listed_index {
   std::uint64_t entries = 0;
   std::uint64_t partitions = 0;
   std::uint64_t ready_partitions = 0;
+  bool is_unique = false;
+  std::uint64_t duplicates = 0;
 
   [[nodiscard]] bool is_ready() const {
     return ready_partitions == partitions;
@@ -138,7 +140,9 @@ std::vector<listed_index> read_indexes(actor_api_client& api, const std::string&
                          .fields = index.at("fields").get<std::vector<std::string>>(),
                          .entries = index.at("entries").get<std::uint64_t>(),
                          .partitions = index.at("partitions").get<std::uint64_t>(),
-                         .ready_partitions = index.at("ready_partitions").get<std::uint64_t>()});
+                         .ready_partitions = index.at("ready_partitions").get<std::uint64_t>(),
+                         .is_unique = index.value("unique", false),
+                         .duplicates = index.value("duplicates", std::uint64_t{0})});
   }
   if (!type.empty() && std::ranges::count(types, type) == 0)
     throw rejection(fmt::format("there is no actor type \"{}\": use one of {}", type, join(types, ", ")));
@@ -188,6 +192,8 @@ actor_json condition_of(const find_options& args, const listed_index& index) {
     condition["from"] = index_value_of(args.from);
   if (!args.until.empty())
     condition["until"] = index_value_of(args.until);
+  if (args.only_duplicates)
+    condition["duplicates"] = true;
   return condition;
 }
 
@@ -242,13 +248,17 @@ void show_actor_indexes(const options& opts) {
              {"ENTRIES", "entries", true},
              {"BACKFILL", "ready"},
              {"", "partitions"},
-             {"", "ready_partitions"}}};
+             {"", "ready_partitions"},
+             {"", "unique"},
+             {"", "duplicates"}}};
   for (const auto& index : read_indexes(api, opts.actors.type)) {
     auto fields = index.fields.empty() ? "(not declared)" : join(index.fields, ", ");
+    if (index.is_unique)
+      fields += index.duplicates == 0 ? " (unique)" : fmt::format(" (unique, but {} duplicates)", index.duplicates);
     auto backfill = index.is_ready() ? value{true}.displayed_as("complete")
                                      : value{false}.displayed_as(index.backfill_progress(), tone::warning);
     all.rows.push_back({index.type, index.name, value::strings(index.fields).displayed_as(fields), index.entries,
-                        backfill, index.partitions, index.ready_partitions});
+                        backfill, index.partitions, index.ready_partitions, index.is_unique, index.duplicates});
   }
   if (opts.json)
     screen{}.write_json({{"indexes", all.json()}});

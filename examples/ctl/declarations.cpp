@@ -583,6 +583,7 @@ private:
       ->check(not_empty_)
       ->option_text("VALUE");
     command.add_flag("--reverse", args.reverse, "Begin with the highest values");
+    command.add_flag("--duplicates", args.only_duplicates, "Only the actors that share their values in a unique key");
     add_count(command);
     auto* states = add_states(command);
     command.add_flag("--total", args.prints_total, "Print only the number of matching entries")

@@ -47,6 +47,7 @@ struct find_options {
   std::string from;                ///< Lowest value of the next field. Empty: unlimited.
   std::string until;               ///< End of its values, exclusive. Empty: unlimited.
   bool reverse = false;
+  bool only_duplicates = false;
   bool prints_total = false; ///< True to print the number of matching entries instead of the names.
 };
 

@@ -265,6 +265,7 @@ enum class finding_code : std::uint8_t {
   report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
   index_blocked,          ///< The backfill of an index cannot get past an actor.
   transaction_stalled,    ///< A transaction has kept an actor locked for 30 s.
+  duplicate_keys,         ///< Actors that predate a unique key have the same values in it.
   restore_paused,         ///< Restored durable actors wait for `kommanderctl backup resume`.
   unsafe_member_list,     ///< With empty disks, some members would bootstrap a second cluster without the others.
   upgrade_not_finalized,  ///< All members have a new release, and the cluster waits for `finalize_upgrade`.

@@ -63,10 +63,16 @@
 ///
 /// A field is an integer, `bool`, enum, duration, time point, `std::string` or `ref`, and may be nested, as in
 /// `address.city`. A vector, array, set or optional of these gives one entry for each element.
-#define KOMMANDER_INDEX(type, name, ...)                                                                               \
-  [[maybe_unused]] inline const auto name = ::kommander::detail::declare_index<type>(                                  \
-    #name, #__VA_ARGS__,                                                                                               \
-    +[](const type& kommander_self) { return std::tie(KOMMANDER_EACH(KOMMANDER_INDEXED_FIELD, __VA_ARGS__)); });
+#define KOMMANDER_INDEX(type, name, ...) KOMMANDER_DECLARE_INDEX(false, type, name, __VA_ARGS__)
+
+/// Declares an index in which no two actors may have the same values, as a `unique_key` with this name
+/// (include/reference/durable-unique-keys.md):
+///
+///   KOMMANDER_UNIQUE(user, by_email, email)
+///
+/// A write that takes another actor's values is rejected. An empty optional is exempt, and so is a key whose strings are
+/// all empty.
+#define KOMMANDER_UNIQUE(type, name, ...) KOMMANDER_DECLARE_INDEX(true, type, name, __VA_ARGS__)
 
 namespace kommander {
 
@@ -100,6 +106,8 @@ inline constexpr std::size_t indexes_max = 16;
 inline constexpr std::size_t index_value_bytes_max = 1024;
 /// Maximum number of entries that one actor has in one index.
 inline constexpr std::size_t index_entries_max = 256;
+/// The same for a unique key.
+inline constexpr std::size_t unique_entries_max = 32;
 /// Maximum total size of those entries. Each also holds the actor's type and name, and takes 44 further bytes.
 inline constexpr std::size_t index_entries_bytes_max = std::size_t{32} << 10;
 /// Maximum number of actors in a transaction or a snapshot read, including the one that starts it.
@@ -590,6 +598,9 @@ public:
     return match(std::index_sequence_for<Values...>{}, values...);
   }
 
+protected:
+  const detail::index_declaration* declared_; ///< Is never destroyed.
+
 private:
   friend struct durable_options;
 
@@ -598,13 +609,23 @@ private:
 
   template <std::size_t... Positions, class... Values>
   auto match(std::index_sequence<Positions...>, const Values&... values) const {
-    detail::index_range range{declared_};
+    detail::index_range range{.index = declared_, .has_all_fields = sizeof...(Values) == sizeof...(Keys)};
     if constexpr (sizeof...(Values) <= sizeof...(Keys))
       ((range.equal += detail::encode_index_value<key_at<Positions>>(values, range.error)), ...);
     return index_condition<T, key_at<sizeof...(Values)>>{std::move(range)};
   }
+};
 
-  const detail::index_declaration* declared_;
+/// An index of the actor type `T`, as `KOMMANDER_UNIQUE` declares it. `durable_client::lookup` finds the owner of a value.
+template <class T, class... Keys>
+class unique_key : public actor_index<T, Keys...> {
+public:
+  using actor_index<T, Keys...>::actor_index;
+
+  /// Returns the condition that an actor shares its values with another. Only data that predate the key can.
+  [[nodiscard]] index_condition<T, void> duplicates() const {
+    return index_condition<T, void>{{.index = this->declared_, .only_duplicates = true}};
+  }
 };
 
 /// Selects one page of the entries that match a condition. They are sorted by their values, and then by actor name.
@@ -910,11 +931,13 @@ struct open_wait {
 
 /// Cluster-wide state of one index.
 struct index_status {
-  std::string name;                     ///< The name in `KOMMANDER_INDEX`.
+  std::string name;                     ///< The name in `KOMMANDER_INDEX` or `KOMMANDER_UNIQUE`.
   std::uint64_t entries = 0;            ///< Its entries, whose number shows the progress of a backfill.
   std::uint64_t partitions = 0;         ///< All partitions with actors.
   std::uint64_t ready_partitions = 0;   ///< Those whose backfill is complete. Queries fail until all are.
   std::vector<std::string> fields = {}; ///< As declared. Empty if no leader's release declares the index.
+  bool is_unique = false;               ///< True for a `KOMMANDER_UNIQUE`.
+  std::uint64_t duplicates = 0;         ///< Entries of a unique key whose values another actor has too.
 };
 
 /// Cluster-wide statistics for one actor type.
@@ -1182,6 +1205,20 @@ public:
     auto plan = plan_of(condition.range_, {});
     plan.only_counts = true;
     return {prepare(std::move(plan)), [](detail::query_rows& found) { return found.count; }};
+  }
+
+  /// Returns the query for the name of the actor that has these values, one for each field of the key. The result is unset
+  /// if none has: `users.lookup(by_email, "ann@example.org").get()`. It is linearizable, and asks one partition. Fails with
+  /// `no_worker` while the key is being built, and with `errored` if several actors had these values before it existed.
+  template <class T, class... Keys, class... Values>
+  durable_query<std::optional<std::string>> lookup(const unique_key<T, Keys...>& key, const Values&... values) const {
+    static_assert(sizeof...(Values) >= sizeof...(Keys), "a lookup needs a value for each field of the unique key");
+    auto plan = plan_of(key(values...).range_, {.limit = 1});
+    plan.is_lookup = true;
+    auto convert = [](detail::query_rows& found) {
+      return found.names.empty() ? std::nullopt : std::optional{std::move(found.names.front())};
+    };
+    return {prepare(std::move(plan)), convert};
   }
 
   /// Returns the query that sends `read` to up to `inspection_page_max` actors, with one request for each partition. Its

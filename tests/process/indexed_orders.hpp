@@ -1,4 +1,4 @@
-/// Two releases of an application for the tests of kommanderctl and the console. The second adds indexes.
+/// Releases of an application for the tests of kommanderctl and the console. The later ones add indexes or a unique key.
 #pragma once
 
 #include "kommander/kommander.hpp"
@@ -51,6 +51,11 @@ KOMMANDER_FIELDS_AS(order, "order", phase, since, coupon)
 KOMMANDER_DURABLE(order, update, cancel_order)
 KOMMANDER_INDEX(order, by_phase, phase, since)
 KOMMANDER_INDEX(order, by_coupon, coupon)
+
+using order_with_unique_coupon = order_of<3>;
+KOMMANDER_FIELDS_AS(order_with_unique_coupon, "order", phase, since, coupon)
+KOMMANDER_DURABLE(order_with_unique_coupon, update, cancel_order)
+KOMMANDER_UNIQUE(order_with_unique_coupon, by_used_coupon, coupon)
 
 /// Too long for an index entry, so it holds up the backfill of `by_coupon`. Its state is also too large for a list.
 inline update oversized_order() {

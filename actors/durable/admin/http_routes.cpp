@@ -101,6 +101,10 @@ typed_json json_number(auto number) {
   return raw_json(std::to_string(number), R"({"type":"integer"})");
 }
 
+typed_json json_bool(bool value) {
+  return raw_json(value ? "true" : "false", R"({"type":"boolean"})");
+}
+
 typed_json json_text(std::string_view text) {
   return raw_json(json_string(text), R"({"type":"string"})");
 }
@@ -192,7 +196,9 @@ typed_json json_of_index(const index_status& x) {
                       {"fields", json_array(x.fields, json_text)},
                       {"entries", json_number(x.entries)},
                       {"partitions", json_number(x.partitions)},
-                      {"ready_partitions", json_number(x.ready_partitions)}});
+                      {"ready_partitions", json_number(x.ready_partitions)},
+                      {"unique", json_bool(x.is_unique)},
+                      {"duplicates", json_number(x.duplicates)}});
 }
 
 typed_json json_of_counts(const type_counts& x) {
@@ -253,10 +259,9 @@ typed_json json_of_problem(const actor_problem& x) {
 
 typed_json response_body(const http_request&, const actor_counts& found) {
   auto backup_time = found.paused_backup_time ? std::to_string(found.paused_backup_time->count()) : "null";
-  return json_object(
-    {{"paused_backup_time_ms", raw_json(backup_time, R"({"type":"integer","nullable":true})")},
-     {"is_backup_inconsistent", raw_json(found.is_backup_inconsistent ? "true" : "false", R"({"type":"boolean"})")},
-     {"types", json_array(found.types, json_of_counts)}});
+  return json_object({{"paused_backup_time_ms", raw_json(backup_time, R"({"type":"integer","nullable":true})")},
+                      {"is_backup_inconsistent", json_bool(found.is_backup_inconsistent)},
+                      {"types", json_array(found.types, json_of_counts)}});
 }
 
 typed_json response_body(const http_request& request, const actor_page& found) {
@@ -331,7 +336,7 @@ typed_json response_body(const http_request&, const repair_result& found) {
   };
   return json_object({{"response", json_value(found.response)},
                       {"possibly_delivered", json_array(found.purged, purged)},
-                      {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")},
+                      {"has_more", json_bool(found.has_more)},
                       {"discarded", json_array(found.discarded, discarded)},
                       {"next", json_text(found.next)}});
 }

@@ -482,7 +482,7 @@ private:
 
   template <class Response>
   void query_store(std::uint32_t hash, const inspection_query& body, deadline end, result_callback<Response> finish) {
-    auto payload = encode(store_query{encode(body)});
+    auto payload = encode_inspection(body);
     auto key = request_key::of_hash(hash);
     auto on_result = [finish](const failure_or<query_result>& found) {
       auto content = found ? unwrap_response(found->response) : found.error();

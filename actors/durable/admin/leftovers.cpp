@@ -158,11 +158,14 @@ std::string describe_stuck_payloads(const row_counts& rows, const index_catalog&
   }
   auto dropped = rows;
   for (const auto& index : indexes.indexes)
-    dropped.erase(group_of_index(index.type, index.id));
+    for (auto kind : index_row_kinds)
+      dropped.erase(group_of_index(kind, index.type, index.id));
+  std::set<std::string> types;
   for (const auto& [group, count] : dropped)
-    if (kind_of(group) == row_kind::index_entry && count > 0)
-      found.push_back(
-        fmt::format("a dropped index of {}, whose removal is under way", group.substr(2, group.rfind('.') - 2)));
+    if (is_index_row(group) && count > 0)
+      types.insert(group.substr(2, group.rfind('.') - 2));
+  for (const auto& type : types)
+    found.push_back(fmt::format("a dropped index of {}, whose removal is under way", type));
   return join_with(found, ", ");
 }
 

@@ -364,6 +364,19 @@ void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reporte
   }
 }
 
+void add_duplicate_keys(const index_catalog& catalog, const row_counts& rows, std::vector<reported_problem>& to) {
+  for (const auto& key : catalog.indexes)
+    if (auto count = count_of(rows, row_kind::duplicate, key); count > 0)
+      add_problem(
+        to, finding_code::duplicate_keys, "The unique key " + key.full_name(),
+        fmt::format("At least {} actors had the same value as another before the key existed. Lookups of these "
+                    "values fail.",
+                    count),
+        fmt::format("List them, and change or destroy all but one for each value: kommanderctl actor find {} {} "
+                    "--duplicates --states",
+                    key.type, key.name));
+}
+
 void add_stalled_locks(const host_metrics::snapshot& live, std::vector<reported_problem>& to) {
   if (live.stalled_locks.empty())
     return;
@@ -420,7 +433,7 @@ std::optional<row_error> describe_error(const row_name& name, const bytes& value
 
 void host_metrics::record_error(const row_change& change) {
   auto kind = kind_of(change.name);
-  if (!change.listed || !change.value || kind == row_kind::record || kind == row_kind::index_entry)
+  if (!change.listed || !change.value || kind == row_kind::record || is_index_row(change.name))
     return;
   auto name = parse_name(change.name);
   if (auto error = name ? describe_error(*name, *change.value) : std::nullopt) {
@@ -451,6 +464,7 @@ application_report build_report(const application& app, const host_metrics::snap
   add_unfinished_upgrade(live, report.problems);
   add_outdated_release(live, now, report.problems);
   add_blocked_indexes(live, report.problems);
+  add_duplicate_keys(*app.release->indexes(), rows, report.problems);
   add_stalled_locks(live, report.problems);
   for (const auto& [type, failed] : live.handler_failures) {
     if (now - failed.at >= handler_failure_window)

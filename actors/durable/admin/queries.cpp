@@ -67,9 +67,14 @@ struct inspection_reader {
     found.is_backup_inconsistent = found.paused_backup_time == app.supervision->salvage_time();
     auto state = read_index_state(rows, *context.keys, *context.keys);
     for (const auto& index : state.catalog.indexes) {
-      auto entries = found.rows.find(group_of_index(index.type, index.id));
-      found.indexes.push_back({index.type, index.name, entries != found.rows.end() ? entries->second : 0,
-                               !state.backfills.contains(index.id), declared_fields(index)});
+      auto lacks_claims = index.is_unique && !has_all_claims(index, state, app.supervision->salvage_time());
+      found.indexes.push_back({.type = index.type,
+                               .name = index.name,
+                               .entries = count_of(found.rows, row_kind::index_entry, index),
+                               .is_ready = !state.backfills.contains(index.id) && !lacks_claims,
+                               .fields = declared_fields(index),
+                               .is_unique = index.is_unique,
+                               .duplicates = count_of(found.rows, row_kind::duplicate, index)});
     }
     auto audited = counters.backlog_of(context.partition);
     if (audited)
@@ -85,7 +90,10 @@ struct inspection_reader {
       return wrong_partition_error();
     if (request.actors.size() > actor_patterns_max)
       return invalid_argument("the index query has too many actor patterns");
-    auto found = serve_index_query(request, *context.keys, rows);
+    // Until its release is confirmed, the node may not know of a salvage.
+    if (auto blocker = request.source != index_source::entries ? app.release->blocker() : std::nullopt)
+      return failure{status::no_worker, "the leader serves no unique keys, because " + blocker->message};
+    auto found = serve_index_query(request, *context.keys, rows, app.supervision->salvage_time());
     return found ? failure_or<bytes>{encode(*found)} : found.error();
   }
 
@@ -308,6 +316,11 @@ std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const 
         all.try_emplace(group.substr(2), type_counts{group.substr(2)}).first->second.*counter += number;
   }
   return all;
+}
+
+std::uint64_t count_of(const row_counts& rows, row_kind kind, const index_definition& index) {
+  auto found = rows.find(group_of_index(kind, index.type, index.id));
+  return found != rows.end() ? found->second : 0;
 }
 
 std::vector<std::string> type_names(const application& app) {

@@ -89,8 +89,10 @@ struct index_count {
   std::uint64_t entries = 0;
   bool is_ready = false;
   std::vector<std::string> fields = {}; ///< Empty unless the leader's release declares the index.
+  bool is_unique = false;
+  std::uint64_t duplicates = 0;
 };
-KOMMANDER_FIELDS(index_count, type, name, entries, is_ready, fields)
+KOMMANDER_FIELDS(index_count, type, name, entries, is_ready, fields, is_unique, duplicates)
 
 struct count_response {
   std::uint32_t first_hash = 0; ///< The whole partition's hash range.
@@ -142,6 +144,11 @@ KOMMANDER_FIELDS(index_check_query, first_hash, last_hash, first)
 using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query, index_query,
                                       states_query, index_check_query>;
 
+/// Returns the payload of a `query`.
+inline bytes encode_inspection(const inspection_query& body) {
+  return encode(store_query{encode(body)});
+}
+
 /// Serves `show_actor`.
 failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request);
 
@@ -171,6 +178,9 @@ failure unknown_type_error(const std::string& type, const std::vector<std::strin
 
 /// Returns the counts of the `known` types, and of all others with a counted row.
 std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const std::vector<std::string>& known);
+
+/// Returns the number of rows of one kind that an index has.
+std::uint64_t count_of(const row_counts& rows, row_kind kind, const index_definition& index);
 
 std::vector<std::string> type_names(const application& app);
 

@@ -14,7 +14,8 @@ namespace {
 
 using query_document = nlohmann::json;
 
-constexpr const char* query_members[] = {"where", "from", "until", "limit", "reverse", "after", "count", "read"};
+constexpr const char* query_members[] = {"where", "from",  "until", "limit",     "reverse",
+                                         "after", "count", "read",  "duplicates"};
 
 template <class T>
 T value_or_throw_failure(failure_or<T> found, const std::string& context = {}) {
@@ -54,12 +55,20 @@ std::string parse_index_value(const resolved_field& field, const query_document&
   return type.min < 0 ? detail::ordered(in.get_signed(INT64_MIN, INT64_MAX)) : detail::ordered(in.get_unsigned());
 }
 
+bool parse_flag(const query_document& request, const char* name) {
+  auto value = request.value(name, query_document(false));
+  require_in_query(value.is_boolean(), name, value, "true or false");
+  return value.get<bool>();
+}
+
 detail::index_range parse_range(const detail::index_declaration& index, const query_document& request) {
   auto fields = resolve_fields(index);
   auto names = join_with(fields, ", ", &resolved_field::name);
   auto where = request.value("where", query_document::object());
   require_in_query(where.is_object(), "where", where, "an object with a value for each leading field");
-  detail::index_range range{&index};
+  detail::index_range range{.index = &index, .only_duplicates = parse_flag(request, "duplicates")};
+  if (range.only_duplicates && !index.is_unique)
+    throw invalid_argument(fmt::format("the index {} is no unique key, so it has no duplicates to list", index.name));
   auto next = fields.begin();
   for (; next != fields.end() && where.contains(next->name); ++next) {
     range.equal += parse_index_value(*next, where[next->name]);
@@ -70,7 +79,8 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
       fmt::format("\"where\" has {}, but the fields of the index are {}: give values only for the "
                   "first of them, without a gap, and name a nested field in one key, such as \"address.city\"",
                   where.begin().key().substr(0, 60), names));
-  if (next == fields.end() && (request.contains("from") || request.contains("until")))
+  range.has_all_fields = next == fields.end();
+  if (range.has_all_fields && (request.contains("from") || request.contains("until")))
     throw invalid_argument(fmt::format(
       "\"where\" has all of the fields {}, so none is left for \"from\" or \"until\": remove the last", names));
   if (request.contains("from"))
@@ -78,12 +88,6 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
   if (request.contains("until"))
     range.until = parse_index_value(*next, request["until"]);
   return range;
-}
-
-bool parse_flag(const query_document& request, const char* name) {
-  auto value = request.value(name, query_document(false));
-  require_in_query(value.is_boolean(), name, value, "true or false");
-  return value.get<bool>();
 }
 
 } // namespace
@@ -125,6 +129,7 @@ std::string schema_of_query(const detail::index_declaration* index, const std::v
     "reverse": {"type": "boolean", "description": "Whether to begin with the highest values."},
     "after": {"type": "string", "nullable": true, "description": "The `next` of the previous page."},
     "count": {"type": "boolean", "description": "Whether to count the entries instead of listing them."},
+    "duplicates": {"type": "boolean", "description": "For a unique key: only the actors that share their values."},
     "read": {"type": "object", "minProperties": 1, "maxProperties": 1,
              "description": "An offered read to send to each actor, under its name."}}})");
   auto& properties = schema["properties"];
@@ -134,6 +139,8 @@ std::string schema_of_query(const detail::index_declaration* index, const std::v
   };
   if (index == nullptr)
     return schema.dump();
+  if (!index->is_unique)
+    properties.erase("duplicates");
   for (const auto& field : resolve_fields(*index))
     properties["where"]["properties"][field.name] = schema_of(field.key);
   for (const auto& offer : reads)

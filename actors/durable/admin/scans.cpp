@@ -95,6 +95,8 @@ actor_counts count_scan::counts() const {
       if (total.fields.empty())
         total.fields = index.fields;
       total.entries += index.entries;
+      total.is_unique = index.is_unique;
+      total.duplicates += index.duplicates;
       total.ready_partitions += index.is_ready ? 1 : 0;
     }
     for (const auto& [group, number] : each.rows)

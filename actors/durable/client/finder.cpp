@@ -55,12 +55,18 @@ failure_or<index_query> make_index_query(const detail::query_plan& plan) try {
   const auto& range = *plan.range;
   index_query request{.type = plan.type,
                       .index = range.index->name,
-                      .digest = digest_of(resolve_fields(*range.index)),
+                      .digest = digest_of(*range.index),
                       .first = range.equal + range.from.value_or(""),
                       .end = range.until ? range.equal + *range.until : end_of_prefix(range.equal),
                       .reverse = plan.reverse && !plan.only_counts,
                       .limit = plan.limit,
                       .only_counts = plan.only_counts};
+  if (range.only_duplicates) {
+    request.source = index_source::duplicates;
+  } else if (range.index->is_unique && range.has_all_fields) {
+    request.source = index_source::claims;
+    request.first_hash = request.last_hash = hash_of(claim_bucket(plan.type, range.equal));
+  }
   if (plan.after.empty())
     return request;
   auto last = parse_cursor(plan);
@@ -114,6 +120,12 @@ private:
   void on_found(const failure_or<index_response>& found) {
     if (!found)
       return finish(found.error());
+    if (plan_.is_lookup && found->has_more)
+      return finish(
+        failure{status::errored,
+                fmt::format("several actors had this value before the unique key {0}.{1} existed: list them with "
+                            "kommanderctl actor find {0} {1} --duplicates, and change all but one",
+                            plan_.type, plan_.range->index->name)});
     const auto& positions = found->positions;
     rows_.count = found->count;
     for (const auto& each : positions)

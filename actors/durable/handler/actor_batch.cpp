@@ -136,8 +136,8 @@ void actor_batch::collect_changes(const actor_record& before) {
   outcome_.size += record_.promises.size() * promise_number_bytes;
   outcome_.changes = rows_.take_changes();
   for (const auto& [name, change] : outcome_.changes) {
-    auto is_own = kind_of(name) == row_kind::index_entry ? parse_name(name).value().actor == job_.actor
-                                                         : std::string_view{name}.substr(1).starts_with(id);
+    auto is_own = is_index_row(name) ? parse_name(name).value().actor == job_.actor
+                                     : std::string_view{name}.substr(1).starts_with(id);
     require_invariant(is_own, "a run changes only the rows of its own actor");
     require_invariant(kind_of(name) != row_kind::record, "a record changes only through the cache");
     context_.counters->record_error(change);
@@ -179,7 +179,9 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
   auto verdict = find_verdict(message);
   auto result = verdict ? *verdict : handlers_.run(message, sender, outcome, admission);
   if (!verdict && is_applied(result))
-    begin_transaction(source, message, sender, result);
+    begin_transaction(source == history_source::request ? transaction_origin::request
+                                                        : transaction_origin::accepted_work,
+                      message, sender, result);
   ++handler_runs_;
   measured.handler_runs.at(static_cast<std::size_t>(source))
     .record(outcome_of_run(result),

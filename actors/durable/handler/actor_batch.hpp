@@ -66,7 +66,8 @@ struct transaction_request {
   bytes subject = {};  ///< Identifies the handler's input; see `transaction_verdict`.
   bytes response = {}; ///< For a snapshot read, the coordinator's own result.
   trace_context trace = {};
-  bool has_stored_message = false; ///< True if the outbox had an earlier message for a participant.
+  std::optional<actor_response> delay = {}; ///< Set if it must wait for a unique key.
+  bool has_stored_message = false;          ///< True if the outbox had an earlier message for a participant.
   std::optional<actor_response> blocked =
     {}; ///< Set if such a message is blocked, so that a retry would not help soon.
 };
@@ -245,9 +246,9 @@ private:
   [[nodiscard]] bytes subject_of(const packed& message) const;
   /// Returns the response that takes the place of this handler, if any.
   [[nodiscard]] std::optional<actor_response> find_verdict(const packed& message) const;
-  /// Starts a transaction if the handler that has just succeeded needs one.
-  void begin_transaction(history_source source, const packed& message, const std::optional<durable_id>& sender,
-                         const actor_response& result);
+  /// Starts a transaction if the handler that has just succeeded needs one. A repair or a backfill has no message.
+  void begin_transaction(transaction_origin origin, const packed& message = {},
+                         const std::optional<durable_id>& sender = {}, const actor_response& result = {});
   void check_earlier_messages(transaction_request& started, const std::optional<durable_id>& sender) const;
   input_result handle(const prepare_input& input);
   vote run_enlisted(const prepare_request& request);
@@ -255,6 +256,14 @@ private:
   input_result handle(const decision_input& input);
   void commit_intent(intent_row intent);
   void list_intent_in_doubt(intent_row intent);
+
+  // claims.cpp
+  vote change_claims(const prepare_request& request);
+  /// Returns false if another actor has the values, unless `allows_duplicate`.
+  bool add_claim(const std::string& name, bool allows_duplicate);
+  void remove_claim(const std::string& name);
+  /// Returns up to two claims to the same values as this one.
+  [[nodiscard]] std::vector<std::string> find_claims(const std::string& name) const;
 
   // history.cpp
   void record_input(history_source source, const packed& message, const std::optional<durable_id>& sender,
@@ -290,6 +299,7 @@ private:
   std::size_t handler_runs_ = 0;
   const repair_actor* repair_ = nullptr;
   const std::vector<std::string>* snapshot_with_ = nullptr; ///< Set during a snapshot read.
+  std::optional<actor_response> prepare_delay_;             ///< Set if an enlisted handler must wait for a unique key.
   bool is_serving_ask_ = false;
   bool is_outbox_counted_ = false;
   std::optional<std::string> last_dead_letter_reason_; ///< Tells a retry that it has failed again.

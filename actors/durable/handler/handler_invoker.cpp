@@ -100,7 +100,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   admission_ = admission;
   congestion_.reset();
   outputs_ = {};
-  enlisted_ = {};
+  needs_ = {};
   traced_outputs_ = 0;
   new_promise_ = 0;
   early_response_.reset();

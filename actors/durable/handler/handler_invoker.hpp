@@ -22,9 +22,17 @@ struct enlistment {
   std::vector<packed> messages;
 };
 
-struct enlisted_messages {
-  std::vector<enlistment> by_participant;
-  std::size_t size = 0; ///< Counts towards `transaction_bytes_max`.
+/// What a handler or a repair cannot commit by itself.
+struct transaction_needs {
+  std::vector<enlistment> enlisted;
+  std::size_t enlisted_size = 0; ///< Counts towards `transaction_bytes_max`.
+  bool changes_claims = false;
+  /// Name of a unique key that it changes, and that the partition has not adopted yet. It must wait for that.
+  std::optional<std::string> unenforced_key;
+
+  [[nodiscard]] bool empty() const noexcept {
+    return enlisted.empty() && !changes_claims && !unenforced_key;
+  }
 };
 
 /// How a run takes part in the transaction of another actor.
@@ -109,10 +117,17 @@ public:
     participation_ = role;
   }
 
-  /// Returns what the last run has enlisted.
-  std::vector<enlistment> take_enlisted() noexcept {
-    return std::exchange(enlisted_, {}).by_participant;
+  [[nodiscard]] bool is_participant() const noexcept {
+    return participation_ != participation::none;
   }
+
+  /// Returns those of the last run, or of a change since then.
+  transaction_needs take_needs() noexcept {
+    return std::exchange(needs_, {});
+  }
+
+  // indexes.cpp
+  void change_index_entry(const index_definition& index, row_change change);
 
   // history.cpp
   /// 0 if the actor's type keeps no history.
@@ -199,6 +214,8 @@ private:
   void record_attempt(const std::string& row, effect_row effect, post_commit_actions& actions);
   void release_name(effect_row& effect);
   void update_indexes(const bytes& state); // indexes.cpp
+  void check_pending_indexes(const bytes& state);
+  [[nodiscard]] std::vector<row_change> entry_changes(const index_definition& index, const bytes& state) const;
   void remove_index_entries();
   void require_write(const char* action) const;
   void find_broken_promises();
@@ -219,7 +236,7 @@ private:
   trace_context trace_;
   participation participation_ = participation::none;
   // State of the current run:
-  enlisted_messages enlisted_;
+  transaction_needs needs_;
   std::size_t traced_outputs_ = 0;
   history_outputs outputs_;
   std::string message_type_;

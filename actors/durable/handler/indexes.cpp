@@ -20,49 +20,74 @@ void handler_invoker::remove_index_entries() {
       return true;
     });
     for (auto& name : entries)
-      rows_.erase(std::move(name));
+      change_index_entry(index, {std::move(name)});
+  }
+}
+
+std::vector<row_change> handler_invoker::entry_changes(const index_definition& index, const bytes& state) const {
+  const auto& type = context_.app->find(self().type)->state_shape();
+  auto found = index_changes(index, self().name, type, record_.state, state);
+  if (!found && found.error().code == status::payload_too_large)
+    throw index_limit_exceeded{found.error()};
+  if (!found)
+    throw usage_error{found.error()};
+  return *std::move(found);
+}
+
+/// The rules of an index already apply before the partition has adopted it. Otherwise this state could block its backfill,
+/// or be a duplicate.
+void handler_invoker::check_pending_indexes(const bytes& state) {
+  for (const auto& index : context_.app->indexes) {
+    if (index.type != self().type)
+      continue;
+    const auto* adopted = indexes_ != nullptr ? indexes_->find(index.type, index.name) : nullptr;
+    if (adopted != nullptr && adopted->digest == index.digest)
+      continue;
+    auto changes = entry_changes(index, state);
+    if (index.is_unique && !changes.empty() && indexes_ != nullptr
+        && !context_.app->release->follows_declaration(*indexes_))
+      needs_.unenforced_key = index.full_name();
   }
 }
 
 void handler_invoker::update_indexes(const bytes& state) {
-  auto changes_for = [&](const index_definition& index) {
-    const auto& type = context_.app->find(self().type)->state_shape();
-    auto found = index_changes(index, self().name, type, record_.state, state);
-    if (!found && found.error().code == status::payload_too_large)
-      throw index_limit_exceeded{found.error()};
-    if (!found)
-      throw usage_error{found.error()};
-    return *std::move(found);
-  };
-  // The limits already apply before the partition has adopted an index, or this state would block its backfill.
-  for (const auto& index : context_.app->indexes)
-    if (index.type == self().type && (indexes_ == nullptr || indexes_->find(index.type, index.name) == nullptr))
-      changes_for(index);
+  check_pending_indexes(state);
   if (indexes_ == nullptr)
     return;
-  std::vector<row_change> changes;
-  for (const auto& index : indexes_->indexes)
-    if (index.type == self().type)
-      std::ranges::move(changes_for(index), std::back_inserter(changes));
-  if (!changes.empty()) {
-    std::size_t size = 0;
-    for (const auto& each : changes)
+  std::vector<std::pair<const index_definition*, row_change>> changes;
+  std::size_t size = 0;
+  for (const auto& index : indexes_->indexes) {
+    if (index.type != self().type)
+      continue;
+    for (auto& each : entry_changes(index, state)) {
       size += each.name.size() + change_overhead_bytes;
-    require_capacity(size);
+      changes.emplace_back(&index, std::move(each));
+    }
   }
-  for (auto& each : changes)
-    rows_.change(std::move(each));
+  if (!changes.empty())
+    require_capacity(size);
+  for (auto& [index, change] : changes)
+    change_index_entry(*index, std::move(change));
+}
+
+void handler_invoker::change_index_entry(const index_definition& index, row_change change) {
+  needs_.changes_claims = needs_.changes_claims || index.is_unique;
+  rows_.change(std::move(change));
 }
 
 input_result actor_batch::handle(const backfill_task& input) {
+  if (auto verdict = find_verdict({}))
+    return *std::move(verdict);
   if (!record_.state)
     return actor_response{};
-  auto entries = current_entries(*job_.indexes->find(input.index));
+  const auto& index = *job_.indexes->find(input.index);
+  auto entries = current_entries(index);
   if (!entries)
     return actor_response::of(entries.error());
   for (auto& name : *entries)
     if (!rows_.get(name))
-      rows_.change({.name = std::move(name), .value = bytes{}, .listed = true});
+      handlers_.change_index_entry(index, {.name = std::move(name), .value = bytes{}, .listed = true});
+  begin_transaction(transaction_origin::backfill);
   return actor_response{};
 }
 

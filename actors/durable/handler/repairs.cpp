@@ -129,11 +129,14 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   auto state = patch_state(type, record_.state, is_set ? input.content : "{}");
   if (!state && (is_set || state.error().code == status::unknown_fields))
     return state.error();
+  if (auto verdict = find_verdict({}))
+    return verdict->result().error();
   try {
     handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
   } catch (const usage_error& error) {
     return failure{error.code, error.what()};
   }
+  begin_transaction(transaction_origin::accepted_work);
   append_history({.source = history_source::event, .message = "set", .reason = input.content});
   recheck_asks();
   if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor

@@ -15,6 +15,11 @@ std::size_t enlisted_size(const packed& message) {
   return message.type.size() + message.payload.size() + change_overhead_bytes;
 }
 
+actor_response unenforced_key_error(const std::string& key) {
+  return {status::proposal_queue_full,
+          bytes{fmt::format("the unique key {} is not in force yet: retry later, and look at the findings", key)}};
+}
+
 std::optional<failure> check_snapshot_names(const std::string& own, std::vector<std::string> names) {
   names.push_back(own);
   if (names.size() > transaction_actors_max)
@@ -38,24 +43,24 @@ void handler_invoker::transact(durable_id to, packed message) {
   require_write("start a transaction");
   check_thread();
   check_receiver(to, message);
-  if (participation_ != participation::none)
+  if (is_participant())
     throw std::logic_error{"it is enlisted in a transaction, and transactions do not nest; enlist " + describe_actor(to)
                            + " in the handler that starts the transaction"};
   if (to == self())
     throw std::logic_error{"an actor cannot enlist itself; call the handler of " + message.type + " directly"};
-  auto& participants = enlisted_.by_participant;
+  auto& participants = needs_.enlisted;
   auto found = std::ranges::find(participants, to, &enlistment::participant);
   if (found == participants.end() && participants.size() + 1 == transaction_actors_max)
     throw_if_error(
       invalid_argument(fmt::format("{} would be actor {} of the transaction, but the maximum is {}; use "
                                    "messages or a workflow for the others",
                                    describe_actor(to), transaction_actors_max + 1, transaction_actors_max)));
-  if (auto oversized = check_transaction_size(enlisted_.size + enlisted_size(message)))
+  if (auto oversized = check_transaction_size(needs_.enlisted_size + enlisted_size(message)))
     throw usage_error{oversized->response.result().error()};
   if (context_.is_standalone) // it has no other actors, so a test sees the message as a sent one
     return send(std::move(to), std::move(message));
   record_output(output_kind::transact, message.type, &to);
-  enlisted_.size += enlisted_size(message);
+  needs_.enlisted_size += enlisted_size(message);
   if (found == participants.end())
     found = participants.insert(found, {std::move(to), {}});
   found->messages.push_back(std::move(message));
@@ -83,28 +88,33 @@ std::optional<actor_response> actor_batch::find_verdict(const packed& message) c
   return job_.verdict->response;
 }
 
-void actor_batch::begin_transaction(history_source source, const packed& message,
+void actor_batch::begin_transaction(transaction_origin origin, const packed& message,
                                     const std::optional<durable_id>& sender, const actor_response& result) {
-  auto enlisted = handlers_.take_enlisted();
+  auto needs = handlers_.take_needs();
   if (snapshot_with_ != nullptr)
     for (const auto& name : *snapshot_with_)
-      enlisted.push_back({{rows_.actor().type, name}, {message}});
-  if (enlisted.empty())
+      needs.enlisted.push_back({{rows_.actor().type, name}, {message}});
+  if (needs.empty())
     return;
+  if (handlers_.is_participant()) { // its vote has the claims
+    if (needs.unenforced_key)
+      prepare_delay_ = unenforced_key_error(*needs.unenforced_key);
+    return;
+  }
   if (!outcome_.results.empty() || handler_runs_ > 0) {
     handlers_.unload();
     throw outcome_.results.empty() ? run_limit{1, handler_runs_} : run_limit{outcome_.results.size()};
   }
   limit_.handlers = 0;
   auto started = std::make_shared<transaction_request>();
+  started->origin = origin;
   if (snapshot_with_ != nullptr) {
     started->origin = transaction_origin::snapshot_read;
     started->response = result.payload;
-  } else {
-    started->origin =
-      source == history_source::request ? transaction_origin::request : transaction_origin::accepted_work;
   }
-  started->enlisted = std::move(enlisted);
+  if (needs.unenforced_key)
+    started->delay = unenforced_key_error(*needs.unenforced_key);
+  started->enlisted = std::move(needs.enlisted);
   started->subject = subject_of(message);
   started->trace = handlers_.trace();
   if (snapshot_with_ == nullptr && record_.outbox_messages > 0)
@@ -133,7 +143,7 @@ input_result actor_batch::handle(const prepare_input& input) {
   handlers_.become_participant(input.is_local ? participation::local : participation::remote);
   trace_scope traced{handlers_.trace(), input.content.trace};
   auto before = record_;
-  auto cast = run_enlisted(input.content);
+  auto cast = input.content.claims.empty() ? run_enlisted(input.content) : change_claims(input.content);
   handlers_.unload();
   if (cast.kind == vote_kind::prepared) {
     if (!input.is_local)
@@ -164,6 +174,8 @@ vote actor_batch::run_enlisted(const prepare_request& request) {
       result.code = status::rejected;
     if (!is_applied(result))
       return {vote_kind::rejected, std::move(result)};
+    if (prepare_delay_)
+      return {vote_kind::conflict, *prepare_delay_};
     if (is_snapshot)
       cast.response = std::move(result);
     else
@@ -173,6 +185,8 @@ vote actor_batch::run_enlisted(const prepare_request& request) {
     if (auto oversized = check_transaction_size(cast.size))
       return *std::move(oversized);
   }
+  if (job_.indexes)
+    cast.claims = claim_changes(*job_.indexes, rows_.changes());
   return cast;
 }
 
@@ -191,7 +205,7 @@ void actor_batch::store_intent(const prepare_request& request, const actor_recor
     intent.record = std::exchange(record_, before);
   auto changes_indexes = false;
   for (auto& [name, change] : rows_.take_changes()) {
-    changes_indexes = changes_indexes || kind_of(name) == row_kind::index_entry;
+    changes_indexes = changes_indexes || is_index_row(name);
     intent.changes.push_back(std::move(change));
   }
   outcome_.post_commit = {};

@@ -116,13 +116,13 @@ private:
 
 index_definition define_index(const detail::index_declaration& declared) {
   auto fields = resolve_fields(declared);
-  index_definition index{0, declared.type, declared.name, digest_of(fields)};
+  index_definition index{0, declared.type, declared.name, digest_of(declared), {}, declared.is_unique};
   auto initial = default_value(declared.state_shape());
   for (auto& field : fields) {
     auto defaults = field_reader{initial.view()}.read(declared.state_shape(), field.path);
     if (!defaults)
       throw invalid_argument("the index " + index.full_name() + " is invalid: " + defaults.error().message);
-    index.fields.push_back({std::move(field.path), defaults->value()});
+    index.fields.push_back({std::move(field.path), defaults->value(), field.is_text()});
   }
   return index;
 }
@@ -130,6 +130,19 @@ index_definition define_index(const detail::index_declaration& declared) {
 failure index_limit_error(const index_definition& index, const std::string& actor, const std::string& excess) {
   return {status::payload_too_large,
           fmt::format("in the index {}, {} has {}", index.name, describe_actor({index.type, actor}), excess)};
+}
+
+/// Otherwise all actors that have not set the key yet would collide. One empty string among others is an ordinary value.
+bool has_only_empty_text(const index_definition& index, std::string_view values) {
+  auto has_text = false;
+  for (const auto& field : index.fields) {
+    has_text = has_text || field.is_text;
+    if (!field.is_text)
+      detail::take_ordered_number(values);
+    else if (!detail::take_ordered_text(values).empty())
+      return false;
+  }
+  return has_text;
 }
 
 } // namespace
@@ -153,8 +166,9 @@ std::vector<index_definition> define_indexes(const std::vector<detail::durable_t
 }
 
 index_catalog apply_release(index_catalog current, const std::vector<index_definition>& declared,
-                            const std::set<std::string>& retired_names, hlc_timestamp now) {
-  auto next_version = [&] { return current.version = std::max(current.version + 1, now.time); };
+                            const std::set<std::string>& retired_names, hlc_timestamp now, millis salvage_time) {
+  auto after_salvage = static_cast<std::uint64_t>(salvage_time.count() + 1) << hlc_timestamp::counter_bits;
+  auto next_version = [&] { return current.version = std::max({current.version + 1, now.time, after_salvage}); };
   const index_catalog own{0, declared};
   auto is_dropped = [&](const index_definition& stored) {
     if (const auto* same = own.find(stored.type, stored.name)) // only `replace_schema` lets a definition change
@@ -163,6 +177,9 @@ index_catalog apply_release(index_catalog current, const std::vector<index_defin
   };
   if (std::erase_if(current.indexes, is_dropped) > 0)
     next_version();
+  for (auto& index : current.indexes)
+    if (index.needs_rebuild(salvage_time))
+      index.id = next_version();
   for (auto index : declared) {
     if (current.find(index.type, index.name) != nullptr)
       continue;
@@ -191,12 +208,13 @@ failure_or<std::vector<std::string>> entries_of(const index_definition& index, c
   if (std::ranges::any_of(values, &field_values::empty))
     return std::vector<std::string>{};
   const auto prefix = prefix_of(index);
+  const auto count_max = index.is_unique ? unique_entries_max : index_entries_max;
   std::vector<std::string> entries{prefix};
   for (const auto& field : values) {
-    if (auto count = entries.size() * field.size(); count > index_entries_max)
+    if (auto count = entries.size() * field.size(); count > count_max)
       return index_limit_error(
         index, actor,
-        fmt::format("at least {} entries, but the maximum is {}; index fewer elements", count, index_entries_max));
+        fmt::format("at least {} entries, but the maximum is {}; index fewer elements", count, count_max));
     std::vector<std::string> longer;
     for (const auto& leading : entries) {
       for (const auto& value : field) {
@@ -210,6 +228,9 @@ failure_or<std::vector<std::string>> entries_of(const index_definition& index, c
     }
     entries = std::move(longer);
   }
+  if (index.is_unique)
+    std::erase_if(entries,
+                  [&](std::string_view each) { return has_only_empty_text(index, each.substr(prefix.size())); });
   std::size_t total = 0;
   for (auto& entry : entries) {
     entry += '\0' + actor + '\0';
@@ -258,8 +279,20 @@ failure_or<std::vector<row_change>> index_changes(const index_definition& index,
   return changes;
 }
 
-std::string prefix_of(const index_definition& index) {
-  return static_cast<char>(row_kind::index_entry) + index.type + '\0' + encode_number(index.id);
+std::vector<claim_change> claim_changes(const index_catalog& catalog, const change_map& changes) {
+  std::vector<claim_change> found;
+  for (const auto& index : catalog.indexes) {
+    if (!index.is_unique)
+      continue;
+    const auto prefix = prefix_of(index);
+    for (auto next = changes.lower_bound(prefix); next != changes.end() && next->first.starts_with(prefix); ++next)
+      found.push_back({static_cast<char>(row_kind::claim) + next->first.substr(1), !next->second.value});
+  }
+  return found;
+}
+
+std::string prefix_of(const index_definition& index, row_kind kind) {
+  return static_cast<char>(kind) + index.type + '\0' + encode_number(index.id);
 }
 
 std::string_view actor_at(std::string_view position) {

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "actors/durable/storage/rows.hpp"
+#include "actors/durable/storage/actor_rows.hpp"
 
 namespace kommander::durable {
 
@@ -17,22 +17,29 @@ struct index_field {
   std::vector<std::uint32_t> path; ///< See `resolved_field`.
   /// For a state that lacks the field. All releases must agree on that, even those that do not know its default.
   field_values defaults = {};
+  bool is_text = false; ///< True for a string or a `ref`.
 };
-KOMMANDER_FIELDS(index_field, path, defaults)
+KOMMANDER_FIELDS(index_field, path, defaults, is_text)
 
 struct index_definition {
-  std::uint64_t id = 0; ///< Never reused. 0 outside a catalog.
+  std::uint64_t id = 0; ///< The version of the catalog that has added it. 0 outside a catalog.
   std::string type;
   std::string name;
   std::uint64_t digest = 0; ///< See `digest_of`.
   std::vector<index_field> fields = {};
+  bool is_unique = false;
+
+  /// True for a unique key whose claims may disagree with the states, since a salvage has cut the partitions at different times.
+  [[nodiscard]] bool needs_rebuild(millis salvage_time) const noexcept {
+    return is_unique && salvage_time > millis{0} && time_of(hlc_timestamp{id}) <= salvage_time;
+  }
 
   /// Returns "article.by_tag".
   [[nodiscard]] std::string full_name() const {
     return type + '.' + name;
   }
 };
-KOMMANDER_FIELDS(index_definition, id, type, name, digest, fields)
+KOMMANDER_FIELDS(index_definition, id, type, name, digest, fields, is_unique)
 
 struct index_catalog {
   /// A log clock reading, so that it also rises across a salvage that has lost the latest catalog. 0 before the first index.
@@ -51,9 +58,9 @@ using index_catalog_ptr = std::shared_ptr<const index_catalog>;
 std::vector<index_definition> define_indexes(const std::vector<detail::durable_type>& types);
 
 /// Returns the catalog with the `declared` indexes, and without the `retired` ones. All others stay, because a newer release
-/// may need them. The version is the same if nothing has changed, and otherwise at least `now`.
+/// may need them. One that `needs_rebuild` gets a new id. The version is the same if nothing has changed, and otherwise at least `now`.
 index_catalog apply_release(index_catalog current, const std::vector<index_definition>& declared,
-                            const std::set<std::string>& retired_names, hlc_timestamp now);
+                            const std::set<std::string>& retired_names, hlc_timestamp now, millis salvage_time = {});
 
 // -- entries ----------------------------------------------------------------------------------------------------------
 
@@ -75,8 +82,11 @@ failure_or<std::vector<row_change>> index_changes(const index_definition& index,
                                                   const detail::shape& type, const std::optional<bytes>& before,
                                                   const bytes& after);
 
+/// Returns what must change in the claims along with these rows of an actor.
+std::vector<claim_change> claim_changes(const index_catalog& catalog, const change_map& changes);
+
 /// Returns the prefix of the rows of an index. The rest of such a name is a *position*: the values and the actor's name.
-std::string prefix_of(const index_definition& index);
+std::string prefix_of(const index_definition& index, row_kind kind = row_kind::index_entry);
 
 /// Returns the name of the actor at a position.
 std::string_view actor_at(std::string_view position);

@@ -14,17 +14,24 @@ constexpr std::size_t garbage_entries_max = 1024;
 /// How long progress waits for a commit batch, and how long a failed step waits for its retry.
 constexpr millis progress_delay{1000}, index_retry_delay{1000};
 
+constexpr millis completion_check_backoff{20};
+
+std::string first_name_of(row_kind kind) {
+  return {static_cast<char>(kind)};
+}
+
 struct name_page {
   std::vector<std::string> names;
   std::optional<std::string> next; ///< Unset at the end.
 };
 
-/// Seeks past the entries of each active index.
+/// Seeks past the rows of each active index.
 name_page list_garbage(const host_context& context, const index_catalog& active, const std::string& first) {
+  const auto kind = kind_of(first);
   name_page page;
   auto collect = [&](const row& each) {
     for (const auto& index : active.indexes)
-      if (auto prefix = prefix_of(index); each.name.starts_with(prefix))
+      if (auto prefix = prefix_of(index, kind); each.name.starts_with(prefix))
         page.next = end_of_prefix(std::move(prefix));
     if (!page.next && page.names.size() == garbage_entries_max)
       page.next = each.name;
@@ -32,8 +39,10 @@ name_page list_garbage(const host_context& context, const index_catalog& active,
       page.names.push_back(each.name);
     return !page.next;
   };
-  if (auto rest = context.list({std::string(1, static_cast<char>(row_kind::index_entry)), first}, collect))
+  if (auto rest = context.list({first_name_of(kind), first}, collect))
     page.next = std::move(rest);
+  if (!page.next && kind != index_row_kinds.back())
+    page.next = first_name_of(*std::ranges::upper_bound(index_row_kinds, kind));
   return page;
 }
 
@@ -52,7 +61,7 @@ bool index_builder::start() {
   active_ = std::make_shared<index_catalog>(state_.catalog);
   if (rows.empty())
     return false;
-  garbage_cursor_.emplace();
+  garbage_cursor_ = first_name_of(index_row_kinds.front());
   if (rows.size() == 1 && rows.front().id.key_hash == keys.first && rows.front().keys == keys) {
     row_ = rows.front().id;
     return false;
@@ -77,6 +86,7 @@ void index_builder::write_state(millis delay) {
 }
 
 void index_builder::poll(const std::function<bool(std::uint64_t)>& has_older_intent) {
+  poll_completion_checks();
   if (is_busy_)
     return;
   const auto& gate = *io_.context->app->release;
@@ -94,6 +104,8 @@ void index_builder::poll(const std::function<bool(std::uint64_t)>& has_older_int
 void index_builder::adopt(index_catalog_ptr latest) {
   is_busy_ = true;
   std::erase_if(state_.backfills, [&](const auto& each) { return latest->find(each.first) == nullptr; });
+  std::erase_if(state_.complete_keys, [&](std::uint64_t id) { return latest->find(id) == nullptr; });
+  std::erase_if(completion_checks_, [&](const auto& each) { return latest->find(each.first) == nullptr; });
   for (const auto& index : latest->indexes)
     if (state_.catalog.find(index.id) == nullptr)
       state_.backfills.emplace(index.id, "");
@@ -104,7 +116,7 @@ void index_builder::adopt(index_catalog_ptr latest) {
   // No entry may precede the row, or a leader that has not heard of the index would let that entry go stale.
   cleanup_.after_commit({}, [this, latest] {
     active_ = latest;
-    garbage_cursor_.emplace();
+    garbage_cursor_ = first_name_of(index_row_kinds.front());
     // A backfill must see the actors of all earlier runs, and a dropped index must get no further entry.
     cleanup_.after_commit({}, [this] { is_busy_ = false; });
   });
@@ -164,6 +176,48 @@ void index_builder::finish_page() {
     state_.backfills.erase(page_.index);
     write_state({});
   }
+}
+
+// -- unique keys ------------------------------------------------------------------------------------------------------
+
+/// These run beside the steps, so that an unavailable partition delays no adoption here.
+void index_builder::poll_completion_checks() {
+  for (const auto& index : state_.catalog.indexes) {
+    if (!index.is_unique || state_.backfills.contains(index.id) || state_.complete_keys.contains(index.id))
+      continue;
+    if (auto& check = completion_checks_[index.id]; io_.is_due(check.query_at))
+      check_completion(index, check);
+  }
+}
+
+void index_builder::check_completion(const index_definition& key, completion_check& check) {
+  check.query_at = millis::max();
+  index_query request{.type = key.type,
+                      .index = key.name,
+                      .digest = key.digest,
+                      .first_hash = check.next_hash,
+                      .intents_until = 0,
+                      .id = key.id};
+  auto on_response = [this, id = key.id](const failure_or<bytes>& payload, const hlc_timestamp& time) {
+    auto found = completion_checks_.find(id);
+    if (found == completion_checks_.end())
+      return;
+    auto response = payload ? decode<actor_response>(*payload) : payload.error();
+    auto content = response ? response->result() : response.error();
+    auto ready = content ? decode<index_response>(*content) : content.error();
+    // The completion must be later than the backfills, so that no backup has it without them.
+    if (!ready || !io_.context->advance(time)) {
+      auto& failed = found->second;
+      failed.query_at = io_.context->backoff_deadline(completion_check_backoff, failed.failures++, index_retry_delay);
+    } else if (ready->last_hash < key_hash_max) {
+      found->second = {ready->last_hash + 1};
+    } else {
+      completion_checks_.erase(found);
+      state_.complete_keys.insert(id);
+      write_state({});
+    }
+  };
+  io_.output.calls.push_back({true, check.next_hash, encode_(request), std::move(on_response)});
 }
 
 // -- dropped indexes --------------------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 /// (README.md). It takes one step at a time, so each step sees the definitions that were active when it began.
 #pragma once
 
-#include "actors/durable/index/index_state.hpp"
+#include "actors/durable/index/index_query.hpp"
 #include "actors/durable/storage/cleanup.hpp"
 
 namespace kommander::durable {
@@ -12,10 +12,14 @@ public:
   /// Queues the backfill of an index at an actor, which must end in `on_backfilled`.
   using enqueue_function = std::function<void(const durable_id& actor, std::uint64_t index)>;
 
-  index_builder(host_io& io, cleanup_queue& cleanup, enqueue_function enqueue)
+  /// Returns the payload of a `host_call` with this query.
+  using encode_function = std::function<bytes(const index_query&)>;
+
+  index_builder(host_io& io, cleanup_queue& cleanup, enqueue_function enqueue, encode_function encode_query)
     : io_{io},
       cleanup_{cleanup},
-      enqueue_{std::move(enqueue)} {}
+      enqueue_{std::move(enqueue)},
+      encode_{std::move(encode_query)} {}
 
   /// Takes a row that an earlier processor has left.
   void inherit(const row& stored);
@@ -42,24 +46,35 @@ private:
     std::optional<row_error> error = {};
   };
 
+  /// Asks one partition after another whether it has backfilled a unique key.
+  struct completion_check {
+    std::uint32_t next_hash = 0;
+    millis query_at = {}; ///< The maximum while a query is in flight.
+    std::uint64_t failures = 0;
+  };
+
   void write_state(millis delay);
   void adopt(index_catalog_ptr latest);
   [[nodiscard]] std::optional<std::uint64_t> choose_backfill();
   void start_page(std::uint64_t index);
   void finish_page();
+  void poll_completion_checks();
+  void check_completion(const index_definition& key, completion_check& check);
   void remove_garbage();
 
   host_io& io_;
   cleanup_queue& cleanup_;
   enqueue_function enqueue_;
+  encode_function encode_;
   std::vector<stored_index_state> inherited_;
   shared_row_id row_; ///< Has no name until there is a state to write.
   index_state state_; ///< Including the changes that wait for their commit.
   index_catalog_ptr active_ = std::make_shared<index_catalog>();
   bool is_busy_ = false;
   backfill_page page_;
-  std::map<std::uint64_t, millis> retry_at_;  ///< For the indexes whose last page has failed.
-  std::optional<std::string> garbage_cursor_; ///< Unset if all entries belong to active indexes.
+  std::map<std::uint64_t, millis> retry_at_; ///< For the indexes whose last page has failed.
+  std::map<std::uint64_t, completion_check> completion_checks_;
+  std::optional<std::string> garbage_cursor_; ///< A row name. Unset if all rows belong to active indexes.
   millis garbage_retry_at_ = {};
 };
 

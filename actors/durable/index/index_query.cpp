@@ -11,8 +11,16 @@ namespace kommander::durable {
 
 namespace {
 
+row_kind row_kind_of(index_source source) {
+  switch (source) {
+    case index_source::claims: return row_kind::claim;
+    case index_source::duplicates: return row_kind::duplicate;
+    default: return row_kind::index_entry;
+  }
+}
+
 /// The first two errors pass by themselves after a node's start, so they have a status that the inspector retries.
-failure_or<std::string> prefix_if_ready(const index_query& request, const index_state& state) {
+failure_or<std::string> prefix_if_ready(const index_query& request, const index_state& state, millis salvage_time) {
   auto name = (request.type + '.' + request.index).substr(0, durable_name_bytes_max);
   const auto* index = state.catalog.find(request.type, request.index);
   if (index == nullptr)
@@ -20,7 +28,9 @@ failure_or<std::string> prefix_if_ready(const index_query& request, const index_
                    fmt::format("the cluster has no index {}: start a node whose release declares it, "
                                "check that no other release retires it, and look at the findings",
                                name)};
-  if (state.backfills.contains(index->id))
+  auto lacks_claims =
+    request.source != index_source::entries && index->is_unique && !has_all_claims(*index, state, salvage_time);
+  if (state.backfills.contains(index->id) || lacks_claims || (request.id != 0 && request.id != index->id))
     return failure{
       status::no_worker,
       fmt::format("the index {} is still being built: retry later. To see its progress: kommanderctl actor "
@@ -29,13 +39,11 @@ failure_or<std::string> prefix_if_ready(const index_query& request, const index_
   if (index->digest != request.digest)
     return failure{
       status::schema_conflict,
-      fmt::format("the cluster's index {} has other fields than the caller's: use the same KOMMANDER_INDEX "
-                  "as the nodes",
-                  name)};
-  return prefix_of(*index);
+      fmt::format("the cluster's index {} differs from the caller's: use the same declaration as the nodes", name)};
+  return prefix_of(*index, row_kind_of(request.source));
 }
 
-/// Returns when the newest intent that the query must wait for was prepared, or 0. Only those with index entries are listed.
+/// Returns when the newest intent that the query must wait for was prepared, or 0. Only those with index rows are listed.
 std::uint64_t newest_awaited_intent(const index_query& request, hash_range keys, const partition_rows& rows) {
   std::uint64_t newest = 0;
   auto collect = [&](const row& each) {
@@ -44,7 +52,12 @@ std::uint64_t newest_awaited_intent(const index_query& request, hash_range keys,
       newest = std::max(newest, prepared_at);
     return true;
   };
-  name_range names{.prefix = static_cast<char>(row_kind::intent) + request.type + '\0'};
+  std::string type = request.source == index_source::entries ? request.type : claim_bucket_type;
+  name_range names{.prefix = static_cast<char>(row_kind::intent) + type + '\0'};
+  if (keys.first == keys.last) { // a lookup must not scan the intents of all buckets
+    rows.of(request_key::of_hash(keys.first)).scan(names, collect);
+    return newest;
+  }
   while (auto rest = rows.list(names, keys, collect))
     names.first = *std::move(rest);
   return newest;
@@ -52,10 +65,14 @@ std::uint64_t newest_awaited_intent(const index_query& request, hash_range keys,
 
 } // namespace
 
-failure_or<index_response> serve_index_query(const index_query& request, hash_range served,
-                                             const partition_rows& rows) {
+bool has_all_claims(const index_definition& key, const index_state& state, millis salvage_time) {
+  return state.complete_keys.contains(key.id) && !key.needs_rebuild(salvage_time);
+}
+
+failure_or<index_response> serve_index_query(const index_query& request, hash_range served, const partition_rows& rows,
+                                             millis salvage_time) {
   const hash_range keys{request.first_hash, std::min(request.last_hash, served.last)};
-  auto prefix = prefix_if_ready(request, read_index_state(rows, served, keys));
+  auto prefix = prefix_if_ready(request, read_index_state(rows, served, keys), salvage_time);
   if (!prefix)
     return prefix.error();
   if (auto awaited = request.intents_until != 0 ? newest_awaited_intent(request, keys, rows) : 0)
@@ -89,6 +106,10 @@ failure_or<index_response> serve_index_query(const index_query& request, hash_ra
 }
 
 index_merger::index_merger(index_query request, const partition_map& map) {
+  if (request.source == index_source::claims) {
+    waiting_.push_back(std::move(request));
+    return;
+  }
   for (auto keys : detail::partition_ranges(map)) {
     request.first_hash = keys.first;
     request.last_hash = keys.last;

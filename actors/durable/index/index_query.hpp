@@ -14,6 +14,14 @@ inline constexpr std::size_t counted_entries_max = 4096;
 /// continue would reveal one of them.
 inline constexpr std::size_t hidden_entries_max = 100'000;
 
+/// The rows that a query reads. All have the same positions.
+enum class index_source : std::uint8_t {
+  entries,
+  claims, ///< For a lookup, which asks only the key hash of its bucket.
+  duplicates,
+};
+KOMMANDER_OPEN_ENUM(index_source)
+
 /// Requests entries from the owner of `first_hash`, which returns an `index_response`.
 struct index_query {
   std::string type;
@@ -30,9 +38,11 @@ struct index_query {
   /// Intents that were prepared until this log clock reading may belong to a transaction that was acknowledged before the
   /// query began. Those after the query's first request cannot, so new ones never starve it.
   std::uint64_t intents_until = UINT64_MAX;
+  index_source source = index_source::entries;
+  std::uint64_t id = 0; ///< Unless this is 0, an index with another id is not ready.
 };
 KOMMANDER_FIELDS(index_query, type, index, digest, first, end, reverse, limit, only_counts, actors, first_hash,
-                 last_hash, intents_until)
+                 last_hash, intents_until, source, id)
 
 struct index_response {
   std::uint32_t last_hash = 0;             ///< Covers the hashes from `index_query::first_hash` through this one.
@@ -44,8 +54,12 @@ struct index_response {
 };
 KOMMANDER_FIELDS(index_response, last_hash, positions, count, has_more, intents_until)
 
+/// True if the partition knows that each entry of this unique key has its claim, in the whole cluster.
+bool has_all_claims(const index_definition& key, const index_state& state, millis salvage_time);
+
 /// `served` are the keys of the partition, which include `request.first_hash`. Throws only on a disk error.
-failure_or<index_response> serve_index_query(const index_query& request, hash_range served, const partition_rows& rows);
+failure_or<index_response> serve_index_query(const index_query& request, hash_range served, const partition_rows& rows,
+                                             millis salvage_time = {});
 
 /// Divides a query among the partitions, and merges their responses. Pure.
 ///

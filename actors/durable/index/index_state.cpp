@@ -40,6 +40,8 @@ index_state combine(std::vector<stored_index_state> rows, hash_range keys) {
   auto has_gap = leaves_gap(rows, keys);
   for (const auto& index : combined.catalog.indexes) {
     for (const auto& each : rows) {
+      if (each.state.complete_keys.contains(index.id))
+        combined.complete_keys.insert(index.id);
       if (has_gap || each.state.catalog.find(index.id) == nullptr)
         rewind(index.id, "");
       else if (auto unfinished = each.state.backfills.find(index.id); unfinished != each.state.backfills.end())

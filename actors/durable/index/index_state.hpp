@@ -14,8 +14,10 @@ struct index_state {
   index_catalog catalog = {};
   /// By id, the indexes that are not ready: the name of the first record that may lack its entries.
   std::map<std::uint64_t, std::string> backfills = {};
+  /// The unique keys whose backfill is complete in all partitions, so that each entry has its claim.
+  std::set<std::uint64_t> complete_keys = {};
 };
-KOMMANDER_FIELDS(index_state, first_hash, catalog, backfills)
+KOMMANDER_FIELDS(index_state, first_hash, catalog, backfills, complete_keys)
 
 struct stored_index_state {
   shared_row_id id;

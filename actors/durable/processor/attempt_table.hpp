@@ -15,6 +15,7 @@ struct open_attempt {
   millis deadline;
   index_catalog_ptr indexes;             ///< Those that its runs have maintained.
   std::vector<finished_run*> local = {}; ///< The prepared participants in this partition.
+  bool has_sent_claims = false;
   bool is_committing = false;
 };
 

@@ -40,16 +40,17 @@ void processor::begin_attempt(finished_run& run, const batch_job& job) {
   input.transaction->verdict.reset();
   if (request.blocked && !has_caller(*input.content))
     return rerun_with_verdict(run, *request.blocked);
+  if (request.delay)
+    return retry_transaction(run, *request.delay);
   if (follows_open_message(run, job))
     return retry_transaction(
       run, {status::proposal_queue_full, bytes{"a participant has not handled an earlier message of this actor yet"}});
   const transaction_id id{input.transaction->started_at, io_.context->new_version()};
   const auto* batch = std::get_if<request_batch>(input.content.get());
   auto deadline = batch != nullptr && !batch->subscription ? batch->deadline : io_.now() + attempt_time_max;
-  std::vector<durable_id> participants;
+  ballot votes{run.outcome.size + request.response.size()};
   for (const auto& each : request.enlisted)
-    participants.push_back(each.participant);
-  ballot votes{std::move(participants), run.outcome.size + request.response.size()};
+    votes.enlist(each.participant);
   attempts_.add(id.attempt, {&run, std::move(votes), deadline, indexes_.active()});
   run.held_for = id;
   run.coordinates = id.attempt;
@@ -57,7 +58,28 @@ void processor::begin_attempt(finished_run& run, const batch_job& job) {
   schedule(run.actor);
   for (auto& [participant, messages] : request.enlisted)
     send_prepare(
-      {id, *run.actor.id, participant, std::move(messages), request.origin, io_.context->now(), request.trace});
+      {id, *run.actor.id, participant, std::move(messages), request.origin, io_.context->now(), {}, request.trace});
+  if (request.enlisted.empty())
+    conclude_attempt(id.attempt, {vote_kind::prepared});
+}
+
+/// The claims follow all handlers, whose states decide them. Returns false if there are none.
+bool processor::prepare_claims(open_attempt& attempt) {
+  const auto& run = *attempt.coordinator;
+  std::map<durable_id, std::vector<claim_change>> by_bucket;
+  for (const auto& changes : {claim_changes(*attempt.indexes, run.outcome.changes), attempt.votes.claims()})
+    for (const auto& each : changes)
+      by_bucket[parse_name(each.name).value_or(row_name{}).actor].push_back(each);
+  for (auto& [bucket, claims] : by_bucket) {
+    attempt.votes.enlist(bucket);
+    send_prepare({.id = run.held_for.value(),
+                  .coordinator = *run.actor.id,
+                  .participant = bucket,
+                  .origin = run.outcome.transaction->origin,
+                  .time = io_.context->now(),
+                  .claims = std::move(claims)});
+  }
+  return !by_bucket.empty();
 }
 
 /// Enlisted messages must not overtake sent ones. To wait for those with a lock could deadlock, since their handlers may
@@ -66,7 +88,7 @@ bool processor::follows_open_message(const finished_run& run, const batch_job& j
   const auto& request = *run.outcome.transaction;
   if (request.has_stored_message)
     return true;
-  if (job.staged.messages == 0 || request.origin == transaction_origin::snapshot_read)
+  if (job.staged.messages == 0 || request.enlisted.empty() || request.origin == transaction_origin::snapshot_read)
     return false;
   if (job.spills != outbox_.staged().spills()) // one may have reached the store after the run had looked
     return true;
@@ -152,6 +174,8 @@ void processor::conclude_attempt(std::uint64_t id, const vote& result) {
     return retry_transaction(abort_attempt(id), result.response);
   if (result.kind != vote_kind::prepared)
     return fail_transaction(abort_attempt(id), {status::no_worker, std::string{result.response.payload.view()}});
+  if (!std::exchange(attempt.has_sent_claims, true) && prepare_claims(attempt))
+    return;
   if (request.origin != transaction_origin::snapshot_read)
     return commit_attempt(id, attempt);
   // All actors are locked at this instant, and there is nothing to commit.
@@ -167,7 +191,8 @@ void processor::commit_attempt(std::uint64_t id, open_attempt& attempt) {
   auto& coordinator = *attempt.coordinator;
   if (attempt.indexes != indexes_.active())
     return retry_transaction(abort_attempt(id), {status::proposal_queue_full, bytes{"the indexes have changed"}});
-  if (takes_only_removals())
+  auto needs_space = [](const finished_run* run) { return run->outcome.needs_space(); };
+  if (takes_only_removals() && (needs_space(&coordinator) || std::ranges::any_of(attempt.local, needs_space)))
     return rerun_with_verdict(abort_attempt(id), actor_response::of(disk_full_->error));
   if (auto intents = attempt.votes.intents(); !intents.empty()) {
     row_change row{.name = name_of(row_kind::decision, *coordinator.actor.id, encode_number(id)),

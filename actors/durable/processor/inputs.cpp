@@ -55,7 +55,8 @@ failure_or<durable_id> parse_task(host_task& task, bool is_bundled, actor_input&
   } else if (auto* effect = std::get_if<effect_result>(&task)) {
     actor = owner(effect->row);
     input = std::move(*effect);
-  } else if (auto* prepare = std::get_if<prepare_request>(&task); prepare != nullptr && !prepare->messages.empty()) {
+  } else if (auto* prepare = std::get_if<prepare_request>(&task);
+             prepare != nullptr && prepare->messages.empty() != prepare->claims.empty()) {
     actor = prepare->participant;
     error = check_id(prepare->coordinator);
     input = prepare_input{std::move(*prepare)};

@@ -2,6 +2,7 @@
 /// never blocks, and uses no CAF or threads.
 #pragma once
 
+#include "actors/durable/admin/queries.hpp"
 #include "actors/durable/index/index_builder.hpp"
 #include "actors/durable/messaging/inbox.hpp"
 #include "actors/durable/messaging/outbox.hpp"
@@ -126,6 +127,7 @@ private:
   // coordinator.cpp
   void begin_attempt(finished_run& run, const batch_job& job);
   [[nodiscard]] bool follows_open_message(const finished_run& run, const batch_job& job) const;
+  bool prepare_claims(open_attempt& attempt);
   void send_prepare(prepare_request request);
   void send_remote_prepare(const std::shared_ptr<const prepare_request>& request);
   void hold_participant(finished_run& run);
@@ -172,8 +174,8 @@ private:
   due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
   salvaged_asks salvaged_asks_{io_, [this](const std::string& name) { admit_salvaged_ask(name); }};
   cleanup_queue cleanup_{io_, scanner_};
-  index_builder indexes_{io_, cleanup_,
-                         [this](const durable_id& actor, std::uint64_t id) { admit_backfill(actor, id); }};
+  index_builder indexes_{
+    io_, cleanup_, [this](const durable_id& actor, std::uint64_t id) { admit_backfill(actor, id); }, encode_inspection};
   outbox outbox_{io_, cleanup_, [this](const staging_area::staged_row& message) { on_unstaged(message); }};
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
   running_effects effects_{io_};

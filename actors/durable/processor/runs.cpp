@@ -35,10 +35,12 @@ std::optional<run_class> most_urgent_class(const activation& actor) {
   return found;
 }
 
-/// Repairs and decisions must work when all handler threads are stuck, unless they run a handler themselves.
+/// Repairs, claims and decisions must work when all handler threads are stuck, unless they run a handler themselves.
 job_kind pool_for(const phase::running& run) {
-  if (std::holds_alternative<decision_input>(*run.inputs.front().content))
-    return job_kind::internal;
+  if (run.kind == run_class::transaction) {
+    const auto* prepare = std::get_if<prepare_input>(run.inputs.front().content.get());
+    return prepare != nullptr && prepare->content.claims.empty() ? job_kind::accepted : job_kind::internal;
+  }
   if (run.kind == run_class::request)
     return job_kind::request;
   if (run.kind == run_class::repair && !is_repair(*run.inputs.front().content, repair_kind::send))

@@ -38,11 +38,13 @@ std::optional<failure> release_gate::blocker() const {
 std::optional<reported_problem> release_gate::problem() const {
   std::lock_guard guard{mutex_};
   if (is_open_ && !index_error_.empty())
-    return reported_problem{.subject = "The indexes of the application release",
-                            .text = "The cluster cannot store them, so their queries fail: " + index_error_ + ".",
-                            .remedy = "Start a release that retires unused indexes, or whose indexed fields have "
-                                      "shorter defaults.",
-                            .code = finding_code::index_blocked};
+    return reported_problem{
+      .subject = "The indexes of the application release",
+      .text =
+        "The cluster cannot store them, so their queries fail, and so do changes of unique keys: " + index_error_ + ".",
+      .remedy = "Start a release that retires unused indexes, or whose indexed fields have "
+                "shorter defaults.",
+      .code = finding_code::index_blocked};
   if (is_open_ || remedy_.empty())
     return std::nullopt;
   return reported_problem{.subject = "The application release",

@@ -45,6 +45,16 @@ public:
     return index_version_;
   }
 
+  /// Records the version of a catalog that has all indexes of this release.
+  void set_declared_version(std::uint64_t version) noexcept {
+    declared_version_ = version;
+  }
+
+  /// False if this catalog lacks an index of the release only because it is too old. A later one has dropped it.
+  [[nodiscard]] bool follows_declaration(const index_catalog& indexes) const noexcept {
+    return indexes.version >= declared_version_;
+  }
+
   /// Calls `on_change` after each change of the catalog, for as long as the result lives.
   [[nodiscard]] std::shared_ptr<void> watch_indexes(std::function<void()> on_change);
 
@@ -59,6 +69,7 @@ private:
   std::string index_error_;
   index_catalog_ptr indexes_ = std::make_shared<index_catalog>();
   std::atomic<std::uint64_t> index_version_ = 0;
+  std::atomic<std::uint64_t> declared_version_ = UINT64_MAX;
   std::vector<std::weak_ptr<std::function<void()>>> index_watchers_;
 };
 

@@ -217,31 +217,35 @@ private:
     auto parsed = parse_indexes(stored);
     auto current = parsed ? *std::move(parsed) : index_catalog{};
     auto with_release = [this, current](hlc_timestamp now) {
-      return apply_release(current, app_->indexes, release_.own.retired, now);
+      return apply_release(current, app_->indexes, release_.own.retired, now, app_->supervision->salvage_time());
     };
     has_declared_indexes_ = with_release({}).version == current.version;
     if (has_declared_indexes_)
-      return;
+      return app_->release->set_declared_version(current.version);
     is_proposing_ = true;
     request_checked(*this, node_, get_clock{}, [this, stored, with_release](const failure_or<hybrid_clock>& log_clock) {
       if (!log_clock) {
         delayed_send(this, acceptance_backoff, retry_acceptance{});
         return;
       }
-      propose_indexes({stored.version, encode(with_release(log_clock->now()))});
+      propose_indexes(stored.version, with_release(log_clock->now()));
     });
   }
 
-  void propose_indexes(detail::metadata_value next) {
-    request_metadata(*this, caf::actor_cast<caf::strong_actor_ptr>(node_), {index_catalog_key, std::move(next)},
-                     acceptance_timeout, [this](const failure_or<detail::metadata_value>& result) {
-                       has_declared_indexes_ = result.ok();
-                       if (!result && result.error().code == status::payload_too_large) {
-                         app_->release->reject_indexes(result.error().message);
-                         has_declared_indexes_ = true;
-                       }
-                       delayed_send(this, acceptance_backoff, retry_acceptance{});
-                     });
+  void propose_indexes(std::uint64_t stored_version, const index_catalog& next) {
+    auto on_result = [this, version = next.version](const failure_or<detail::metadata_value>& result) {
+      if (result) {
+        app_->release->set_declared_version(version);
+        has_declared_indexes_ = true;
+      } else if (result.error().code == status::payload_too_large) {
+        app_->release->reject_indexes(result.error().message);
+        has_declared_indexes_ = true;
+      }
+      delayed_send(this, acceptance_backoff, retry_acceptance{});
+    };
+    request_metadata(*this, caf::actor_cast<caf::strong_actor_ptr>(node_),
+                     {index_catalog_key, detail::metadata_value{stored_version, encode(next)}}, acceptance_timeout,
+                     on_result);
   }
 
   /// Only the resulting map opens the gate, so a lost response or a lost race needs no handling of its own.

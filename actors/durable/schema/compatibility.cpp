@@ -244,8 +244,8 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
       continue;
     if (is_index)
       comparison.conflicts.push_back(fmt::format(
-        "The {} is missing: restore its KOMMANDER_INDEX, or drop it by adding \"{}\" to durable_options::retired",
-        title, name));
+        "The {} is missing: restore its declaration, or drop it by adding \"{}\" to durable_options::retired", title,
+        name));
     else
       comparison.conflicts.push_back(
         fmt::format("The {} is missing, which would orphan its data: restore it, declare a rename with "

@@ -44,13 +44,13 @@ std::vector<resolved_field> resolve_fields(const detail::index_declaration& inde
   return fields;
 }
 
-std::uint64_t digest_of(const std::vector<resolved_field>& fields) {
-  std::string text;
-  for (const auto& field : fields) {
+std::uint64_t digest_of(const detail::index_declaration& index) {
+  std::string text = index.is_unique ? "unique " : "";
+  for (const auto& field : resolve_fields(index)) {
     for (auto position : field.path)
       text += std::to_string(position) + '.';
     const auto& key = field.key();
-    if (key.is == detail::shape::form::text || key.is == detail::shape::form::structure)
+    if (field.is_text())
       text += "text ";
     else
       text += fmt::format("{} {}/{} ", key.min < 0 ? "signed" : "unsigned", key.numerator, key.denominator);

@@ -128,6 +128,10 @@ public:
   /// Rethrows an earlier disk error, since a handler may have swallowed it.
   void rethrow_disk_error() const;
 
+  [[nodiscard]] const change_map& changes() const noexcept {
+    return changes_;
+  }
+
   change_map take_changes() {
     undo_.clear();
     changed_bytes_ = savepoint_size_ = 0;

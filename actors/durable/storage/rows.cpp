@@ -1,5 +1,7 @@
 #include "actors/durable/storage/rows.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/common/byte_order.hpp"
 
 namespace kommander::durable {
@@ -11,17 +13,19 @@ constexpr std::uint64_t wait_range_size = (hlc_timestamp::milliseconds_max + 1) 
 static_assert(millis{wait_ranges * wait_range_size} <= steady_time_max / 2, "the store clamps later deadlines");
 
 /// Entries sort by their values, so the actor's name comes last. The suffix is the index id with the values.
-std::optional<row_name> parse_index_entry(std::string_view text) {
+std::optional<row_name> parse_index_row(row_kind kind, std::string_view text) {
   if (!text.ends_with('\0'))
     return std::nullopt;
   text.remove_suffix(1);
   auto type_end = text.find('\0');
   auto values_end = text.rfind('\0');
-  if (type_end == values_end)
+  if (values_end - type_end <= sizeof(std::uint64_t))
     return std::nullopt;
-  return row_name{row_kind::index_entry,
-                  {std::string{text.substr(0, type_end)}, std::string{text.substr(values_end + 1)}},
-                  std::string{text.substr(type_end + 1, values_end - type_end - 1)}};
+  auto type = text.substr(0, type_end);
+  auto suffix = text.substr(type_end + 1, values_end - type_end - 1);
+  if (kind != row_kind::index_entry)
+    return row_name{kind, claim_bucket(type, suffix.substr(sizeof(std::uint64_t))), std::string{suffix}};
+  return row_name{kind, {std::string{type}, std::string{text.substr(values_end + 1)}}, std::string{suffix}};
 }
 
 } // namespace
@@ -93,8 +97,12 @@ std::string name_of(row_kind kind, const durable_id& actor, std::string_view suf
   return name;
 }
 
+durable_id claim_bucket(std::string_view type, std::string_view values) {
+  return {claim_bucket_type, fmt::format("{:04x}", hash64(std::string{type}.append(values)) & 0xffff)};
+}
+
 std::uint32_t hash_of_row(std::string_view name) {
-  if (kind_of(name) == row_kind::index_entry)
+  if (is_index_row(name))
     return hash_of(parse_name(name).value_or(row_name{}).actor);
   auto type_end = name.find('\0', 1);
   auto id_end = type_end == name.npos ? type_end : name.find('\0', type_end + 1);
@@ -112,10 +120,10 @@ shared_row_id receipts_row(std::uint32_t first_hash, std::uint64_t random) {
 std::optional<row_name> parse_name(std::string_view name) {
   if (name.empty())
     return std::nullopt;
-  auto kind = static_cast<row_kind>(name.front());
+  auto kind = kind_of(name);
+  if (is_index_row(name))
+    return parse_index_row(kind, name.substr(1));
   name.remove_prefix(1);
-  if (kind == row_kind::index_entry)
-    return parse_index_entry(name);
   auto actor = consume_id(name);
   return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
 }
@@ -189,13 +197,16 @@ std::string group_of(std::string_view name, bool listed) {
     case row_kind::staged_messages:
     case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
     case row_kind::index_entry:
-      return group_of_index(name.substr(1, end - 1), read_big_endian(name.substr(end + 1, sizeof(std::uint64_t))));
+    case row_kind::claim:
+    case row_kind::duplicate:
+      return group_of_index(kind_of(name), name.substr(1, end - 1),
+                            read_big_endian(name.substr(end + 1, sizeof(std::uint64_t))));
     default: return {};
   }
 }
 
-std::string group_of_index(std::string_view type, std::uint64_t id) {
-  return std::string{static_cast<char>(row_kind::index_entry), '!'}.append(type) + '.' + std::to_string(id);
+std::string group_of_index(row_kind kind, std::string_view type, std::uint64_t id) {
+  return std::string{static_cast<char>(kind), '!'}.append(type) + '.' + std::to_string(id);
 }
 
 bytes pack_guarded(const guarded_value& value) {

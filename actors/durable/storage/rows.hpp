@@ -2,6 +2,7 @@
 /// suffix. Numbers in a suffix are 8 bytes, big-endian. Each value is an encoded struct from this file.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -39,9 +40,11 @@ enum class row_kind : char {
   suspension = 's',  ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
   repair = 'u',      ///< No suffix: the log time of the last `resume`, `set` or `destroy`. Overrules earlier incidents.
   table = 't',       ///< Table number, key: the application's value.
-  intent = 'T',      ///< No suffix: `intent_row`. Listed if it changes index entries.
-  recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
-  waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
+  intent = 'T',      ///< No suffix: `intent_row`. Listed if it changes index entries or claims.
+  claim = 'U',     ///< Named like an entry of a unique key, but it belongs to the `claim_bucket` of its values. Listed.
+  duplicate = 'V', ///< The same, for a claim whose values have another claim too. Listed.
+  recheck = 'v',   ///< No suffix: the name of the first waiting ask that has not seen the latest state.
+  waiting_ask = 'w',     ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
   broken_promises = 'z', ///< No suffix and no content. Some promise rows are no longer in the record.
   staged_messages = 'x', ///< A shared row, with the senders' type, a zero and a number: `staging_row`. Listed.
   staged_receipts = 'y', ///< A shared row, with a random name: `staging_row`.
@@ -49,6 +52,13 @@ enum class row_kind : char {
 
 inline row_kind kind_of(std::string_view name) noexcept {
   return static_cast<row_kind>(name.empty() ? '\0' : name.front());
+}
+
+/// The kinds whose names have the values of an index, in ascending order.
+inline constexpr std::array index_row_kinds{row_kind::index_entry, row_kind::claim, row_kind::duplicate};
+
+inline bool is_index_row(std::string_view name) noexcept {
+  return std::ranges::count(index_row_kinds, kind_of(name)) > 0;
 }
 
 inline bool is_staging_row(std::string_view name) noexcept {
@@ -96,6 +106,12 @@ std::string encode_number(std::uint64_t number);
 
 std::string name_of(row_kind kind, const durable_id& actor, std::string_view suffix = {});
 
+/// Type of the built-in actors that hold the claims of unique keys. No application type can have a dot in its name.
+inline constexpr const char* claim_bucket_type = "kommander.unique";
+
+/// Returns the actor that holds the claims to these encoded values. Names appear in logs, so it has only 16 bits of their hash.
+durable_id claim_bucket(std::string_view type, std::string_view values);
+
 /// Returns the key hash of the actor that owns the row.
 std::uint32_t hash_of_row(std::string_view name);
 
@@ -116,9 +132,9 @@ std::uint64_t queue_position(std::string_view effect);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
 /// records, suspensions, dead letters, effects, channels, timers, promises, asks, outbox rows and their staging rows are
-/// counted. So are index entries, whose type is followed by a dot and the id of their index, in decimal.
+/// counted. So are index entries, claims and duplicates, whose type is followed by a dot and the id of their index, in decimal.
 std::string group_of(std::string_view name, bool listed);
-std::string group_of_index(std::string_view type, std::uint64_t id);
+std::string group_of_index(row_kind kind, std::string_view type, std::uint64_t id);
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
 /// therefore only triggers a check of the guard.

@@ -18,9 +18,8 @@ std::optional<vote> check_transaction_size(std::size_t size) {
   return vote{vote_kind::rejected, {status::payload_too_large, bytes{std::move(reason)}}};
 }
 
-ballot::ballot(std::vector<durable_id> participants, std::size_t own_size) : size_{own_size} {
-  for (auto& each : participants)
-    entries_.push_back({std::move(each)});
+void ballot::enlist(durable_id participant) {
+  entries_.push_back({std::move(participant)});
 }
 
 void ballot::add(const durable_id& participant, vote cast) {
@@ -66,6 +65,13 @@ std::vector<bytes> ballot::responses() const {
   std::vector<bytes> found;
   for (const auto& each : entries_)
     found.push_back(each.cast.value().response.payload);
+  return found;
+}
+
+std::vector<claim_change> ballot::claims() const {
+  std::vector<claim_change> found;
+  for (const auto& each : entries_)
+    std::ranges::copy(each.cast.value().claims, std::back_inserter(found));
   return found;
 }
 

@@ -10,8 +10,11 @@ std::optional<vote> check_transaction_size(std::size_t size);
 
 class ballot {
 public:
-  /// `participants` are in the order of their enlistment. `own_size` is that of the coordinator's changes.
-  ballot(std::vector<durable_id> participants, std::size_t own_size);
+  /// `own_size` is that of the coordinator's changes.
+  explicit ballot(std::size_t own_size) : size_{own_size} {}
+
+  /// The order decides which of several rejections counts.
+  void enlist(durable_id participant);
 
   /// Ignores a second vote of the same participant.
   void add(const durable_id& participant, vote cast);
@@ -22,9 +25,10 @@ public:
   /// Returns the participants that have not declined, and so may be locked or wait for a lock.
   [[nodiscard]] std::vector<durable_id> possibly_locked() const;
 
-  /// These two need the result `prepared`.
+  /// These three need the result `prepared`.
   [[nodiscard]] std::vector<prepared_intent> intents() const;
   [[nodiscard]] std::vector<bytes> responses() const;
+  [[nodiscard]] std::vector<claim_change> claims() const;
 
 private:
   struct entry {

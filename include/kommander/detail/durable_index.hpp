@@ -1,4 +1,4 @@
-/// The templates behind `KOMMANDER_INDEX` and the queries of a `durable_client`.
+/// The templates behind `KOMMANDER_INDEX`, `KOMMANDER_UNIQUE` and the queries of a `durable_client`.
 #pragma once
 
 #include <functional>
@@ -8,10 +8,18 @@
 
 #define KOMMANDER_INDEXED_FIELD(path) kommander_self.path
 
+#define KOMMANDER_DECLARE_INDEX(is_unique, type, name, ...)                                                            \
+  [[maybe_unused]] inline const auto name = ::kommander::detail::declare_index<type, is_unique>(                       \
+    #name, #__VA_ARGS__,                                                                                               \
+    +[](const type& kommander_self) { return std::tie(KOMMANDER_EACH(KOMMANDER_INDEXED_FIELD, __VA_ARGS__)); });
+
 namespace kommander {
 
 template <class T, class... Keys>
 class actor_index;
+
+template <class T, class... Keys>
+class unique_key;
 
 } // namespace kommander
 
@@ -40,14 +48,17 @@ inline constexpr bool is_index_number<std::chrono::sys_time<Duration>> = is_inde
 template <class Key>
 concept indexable = is_index_number<Key> || std::is_same_v<Key, std::string> || is_instance<Key, ref>;
 
-template <class T, class... Fields>
+template <class T, bool IsUnique, class... Fields>
 auto declare_index(const char* name, const char* fields, std::tuple<const Fields&...> (*)(const T&)) {
   static_assert((indexable<typename index_key<Fields>::type> && ...),
                 "an indexed field is an integer, bool, enumeration, duration, time point, std::string or ref, or else "
                 "a std::optional, vector, array or set of one of these");
-  auto& added =
-    declared_indexes<T>().emplace_back(index_declaration{name_of<T>(), name, fields, shape_of<stored_actor<T>>});
-  return actor_index<T, typename index_key<Fields>::type...>{added};
+  auto& added = declared_indexes<T>().emplace_back(
+    index_declaration{name_of<T>(), name, fields, shape_of<stored_actor<T>>, IsUnique});
+  if constexpr (IsUnique)
+    return unique_key<T, typename index_key<Fields>::type...>{added};
+  else
+    return actor_index<T, typename index_key<Fields>::type...>{added};
 }
 
 /// The entries with given leading fields, and with the next field in [`from`, `until`). All are encoded like table keys.
@@ -56,7 +67,9 @@ struct index_range {
   std::string equal = {};
   std::optional<std::string> from = {};
   std::optional<std::string> until = {};
-  std::string error = {}; ///< Set if a value does not fit its field.
+  std::string error = {};      ///< Set if a value does not fit its field.
+  bool has_all_fields = false; ///< True if `equal` has a value for each field.
+  bool only_duplicates = false;
 };
 
 template <class Key, class Value>
@@ -111,6 +124,7 @@ struct query_plan {
   std::optional<packed> read = {};
   client_schema_ptr schema = {};
   bool is_snapshot = false; ///< True if all of `names` are read at one instant.
+  bool is_lookup = false;   ///< True if more than one match is an error.
 };
 
 struct query_rows {

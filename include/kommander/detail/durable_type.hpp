@@ -591,12 +591,13 @@ struct durable_handler {
   bool returns_promise = false;
 };
 
-/// One `KOMMANDER_INDEX`.
+/// One `KOMMANDER_INDEX` or `KOMMANDER_UNIQUE`.
 struct index_declaration {
   std::string type; ///< Stable name of the actor type.
   std::string name;
   std::string fields; ///< As written: "tags, author.name".
   shape_source state_shape = nullptr;
+  bool is_unique = false;
 };
 
 /// The indexes of `T`, which add themselves before `main` begins. A type cannot list them, since they follow it.

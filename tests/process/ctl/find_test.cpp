@@ -91,6 +91,7 @@ CAF_TEST(values of each kind need no quotes and mistakes name their remedy) {
   CAF_CHECK(ends(2, "has only coupon", command + "order by_coupon a b"));
   CAF_CHECK(ends(2, "omit the value for coupon", command + "order by_coupon a --until b"));
   CAF_CHECK(ends(2, "--until", command + "order by_coupon --until ''")); // an unset variable must not match all
+  CAF_CHECK(ends(1, "is no unique key", command + "order by_coupon --duplicates"));
   CAF_CHECK(ends(2, "--total", command + "order by_coupon --total --count 1"));
 }
 
@@ -124,7 +125,7 @@ CAF_TEST(an unfinished backfill is shown and fails only its own queries) {
   CAF_CHECK(!contains(output_of("kommanderctl check"), "indexes"));
   start_with_indexes<order>(1);
   CAF_REQUIRE(kommander::test::eventually([&] { return ends(0, "3 of 4 partitions", "kommanderctl actor indexes"); }));
-  CAF_CHECK(ends(0, R"("fields":["coupon"],"entries":0,"ready":false,"partitions":4,"ready_partitions":3})",
+  CAF_CHECK(ends(0, R"("fields":["coupon"],"entries":0,"ready":false,"partitions":4,"ready_partitions":3,)",
                  "kommanderctl actor indexes --json"));
   CAF_CHECK(ends(1, "still being built (3 of 4 partitions done)", "kommanderctl actor find order by_coupon"));
   CAF_CHECK(ends(0, "UTC  (the state is too large", "kommanderctl actor find order by_phase --states"));
@@ -132,6 +133,18 @@ CAF_TEST(an unfinished backfill is shown and fails only its own queries) {
   send<order>("17", update{.coupon = "short"});
   await_complete_indexes(2);
   CAF_CHECK_EQUAL(find("order by_coupon short"), "17");
+}
+
+CAF_TEST(the duplicates of a new unique key are listed) {
+  start<unindexed_order>();
+  for (const auto& [name, coupon] : {std::pair{"1", "b"}, {"2", "a"}, {"3", "b"}, {"4", "a"}, {"5", "c"}, {"6", ""}})
+    send<unindexed_order>(name, update{.coupon = coupon});
+  start_with_indexes<order_with_unique_coupon>(1);
+  CAF_CHECK_EQUAL(find("order by_used_coupon --duplicates"), "2,4,1,3");
+  CAF_CHECK_EQUAL(find("order by_used_coupon b --duplicates"), "1,3");
+  CAF_CHECK_EQUAL(find("order by_used_coupon c"), "5");
+  CAF_CHECK(ends(0, "coupon (unique, but 4 duplicates)", "kommanderctl actor indexes"));
+  CAF_CHECK(ends(0, "the entries match the states (6 actors, 5 entries)", "kommanderctl check"));
 }
 
 CAF_TEST(check fails if a state has changed without its entries) {

@@ -31,7 +31,7 @@ test_pages(http_routes_example http_routes_test.cpp http-routes)
 target_link_libraries(test-http_routes_example PRIVATE CppHttplib::CppHttplib nlohmann_json::nlohmann_json)
 test_pages(time_examples time_test.cpp time encoding)
 test_pages(durable_pages durable_pages_test.cpp durable-actors)
-foreach(page workflows messages releases transactions) # each has another struct `account`
+foreach(page workflows messages releases transactions unique-keys) # they reuse the names of structs
   code_of_pages("${CMAKE_CURRENT_BINARY_DIR}/durable_${page}_page.inc" durable-${page})
   target_sources(test-durable_pages PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/durable_${page}_page.inc")
 endforeach()

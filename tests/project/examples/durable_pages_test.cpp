@@ -37,6 +37,10 @@ namespace transactions_page {
 #include "durable_transactions_page.inc"
 } // namespace transactions_page
 
+namespace unique_keys_page {
+#include "durable_unique-keys_page.inc"
+} // namespace unique_keys_page
+
 namespace {
 
 template <class Response>
@@ -198,4 +202,12 @@ CAF_TEST(a transfer that its receiver rejects leaves both accounts unchanged) {
   CAF_CHECK(ends_with(status::rejected, bank.call<account>("ann", transfer{"bob", 600})));
   auto both = response_in(bank.run(read_both(bank.client())));
   CAF_CHECK(*both.at(0).result == 4400 && *both.at(1).result == 9600);
+}
+
+CAF_TEST(an address belongs to one user) {
+  using namespace unique_keys_page;
+  durable_cluster<user> users{{.partitions = 4}};
+  response_in(users.call<user>("1", sign_up{"ann@example.org", "ann"}));
+  CAF_CHECK(ends_with(status::rejected, users.call<user>("2", sign_up{"ann@example.org", "eve"})));
+  CAF_CHECK(response_in(users.run(find_user(users.client(), "ann@example.org"))) == "1");
 }

@@ -159,6 +159,10 @@ CAF_TEST(a blog serves its feed to another origin) {
   follow("13_search");
 }
 
+CAF_TEST(a transfer is atomic and an address has one owner) {
+  follow("14_transactions");
+}
+
 CAF_TEST(the service exits with status 1 if its node cannot start) {
   auto start = run_shell("'" PROGRAMS "/9_production' --kommander.data-dir=/proc/no/such/place; echo status $?");
   CAF_CHECK(start.says("/proc/no/such/place"));

@@ -329,10 +329,27 @@ complaints check_caf_spellings(const source_tree& tree) {
   for (const auto& [path, text] : tree) {
     if (!is_cpp(path) || std::regex_search(path, exempt))
       continue;
-    for (const auto* word :
-         {"CAF_VERSION", "CAF_ALLOW_UNSAFE", "reacts_to", "replies_to<", "caf::atom", ".render(", "->render(",
-          "self->state", "execution_unit", "caf::meta::", "caf::duration", "message_view", "add_message_type",
-          "test_coordinator", "binary_serializer", "binary_deserializer", "@<>", "mail("})
+    for (const auto* word : {"CAF_VERSION",
+                             "CAF_ALLOW_UNSAFE",
+                             "reacts_to",
+                             "replies_to<",
+                             "caf::atom",
+                             ".render(",
+                             "->render(",
+                             "self->state",
+                             "execution_unit",
+                             "caf::meta::",
+                             "caf::duration",
+                             "message_view",
+                             "add_message_type",
+                             "test_coordinator",
+                             "binary_serializer",
+                             "binary_deserializer",
+                             "@<>",
+                             " mail(",
+                             ".mail(",
+                             "->mail(",
+                             "_mail("})
       if (text.find(word) != std::string::npos)
         out.push_back(path + " uses " + word + ", which depends on the generation of CAF; see caf_compat.hpp");
   }

@@ -39,4 +39,11 @@ void run_transactions(std::uint64_t seed, bank_stats& sum);
 /// A backup during transactions with skewed clocks. Its export and its restored cluster must have each wholly or not at all.
 void run_transaction_backup(std::uint64_t seed, bank_stats& sum);
 
+/// Writes compete for the values of unique keys under the same faults, sometimes while releases add and drop the keys. Each
+/// rejection and lookup must match a plain model, and the claims must match the states.
+void run_unique_keys(std::uint64_t seed, bank_stats& sum);
+
+/// A backup during such writes, and sometimes during a backfill. The restored claims must match the restored states.
+void run_unique_key_backup(std::uint64_t seed, bank_stats& sum);
+
 } // namespace durable_test

@@ -231,6 +231,15 @@ CAF_TEST(the histories show bugs in transactions) {
   CAF_CHECK_NOT_EQUAL(first_complaint("decision-before-its-commit", 100, durable_test::run_transaction_backup), "");
 }
 
+CAF_TEST(tests find bugs in unique keys) {
+  for (const auto* bug : {"participant-claims-nothing", "repair-keeps-claims", "lookup-past-intent"})
+    CAF_CHECK_NOT_EQUAL(first_complaint(bug, 60, durable_test::run_unique_keys), "");
+  check_found_by("write-before-adoption", "durable_unique_keys", "a write waits until its partition has the key");
+  check_found_by("lookup-before-completion", "durable_unique_keys",
+                 "a lookup fails until each partition has backfilled the key");
+  check_found_by("claims-kept-after-salvage", "durable_salvage", "a salvage rebuilds the claims of a unique key");
+}
+
 /// It also shows that the copies are sound without a bug.
 CAF_TEST(the fence protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");

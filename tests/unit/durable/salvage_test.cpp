@@ -94,7 +94,7 @@ struct binder {
 };
 KOMMANDER_FIELDS(binder, label)
 KOMMANDER_DURABLE(binder, finish_work)
-KOMMANDER_INDEX(binder, by_label, label)
+KOMMANDER_UNIQUE(binder, by_label, label)
 
 constexpr partition_id asker_partition{1}, receiver_partition{2};
 
@@ -234,6 +234,31 @@ CAF_TEST(a cluster with an index and a suspended type can be salvaged) {
   restore(salvage_test::receiver_partition);
   CAF_CHECK_EQUAL(outcomes(), "lost: unknown; ");
   CAF_CHECK(restored->repair({.actor = {"binder", ""}, .kind = repair_kind::resume}).ok());
+}
+
+CAF_TEST(a salvage rebuilds the claims of a unique key) {
+  using namespace salvage_test;
+  auto first_in = [this](partition_id partition, std::string prefix, auto actor_of) {
+    while (x.partition_of(actor_of(prefix)) != partition)
+      prefix += '+';
+    return prefix;
+  };
+  auto binder_of = [](const std::string& name) { return durable_id{"binder", name}; };
+  auto bucket_of = [](const std::string& label) { return durable::claim_bucket("binder", detail::ordered(label)); };
+  auto kept = first_in(asker_partition, "kept", binder_of);
+  auto unclaimed = first_in(receiver_partition, "unclaimed", bucket_of);
+  auto orphaned = first_in(asker_partition, "orphaned", bucket_of);
+  must(x.run(x.client().lookup(by_label, orphaned)));
+  x.run_for(5s);
+  copy(receiver_partition);
+  x.run_for(1s);
+  must(x.call<binder>(kept, finish_work{unclaimed}));
+  must(x.call<binder>(first_in(receiver_partition, "lost", binder_of), finish_work{orphaned}));
+  x.run_for(5s);
+  restore(receiver_partition);
+  CAF_CHECK(must(restored->run(restored->client().lookup(by_label, unclaimed))) == kept);
+  CAF_CHECK(says(restored->call<binder>("other", finish_work{unclaimed}), "the unique key by_label"));
+  CAF_CHECK(restored->call<binder>("other", finish_work{orphaned}).ok());
 }
 
 CAF_TEST(more lost asks than one run can probe all end) {
