@@ -39,7 +39,7 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 linearizability_test.cpp store_history_test.cpp io_faults_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp erasure_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
-                store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp ${tests_with_preload}
+                store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp transactions_test.cpp ${tests_with_preload}
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL SQLite::SQLite3 CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)
@@ -47,7 +47,7 @@ target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(counter-node actor_test)
 add_dependencies(test-process counter-node)
 target_compile_definitions(test-process PRIVATE KOMMANDER_COUNTER_NODE="$<TARGET_FILE:counter-node>")
-foreach(program next-bank faulty-bank faulty-shop)
+foreach(program next-bank faulty-bank faulty-shop journal-node)
   string(REPLACE - _ source ${program}.cpp)
   add_executable(${program} ${source})
   target_link_libraries(${program} PRIVATE kommander_flags kommander)
@@ -56,10 +56,10 @@ foreach(program next-bank faulty-bank faulty-shop)
 endforeach()
 target_sources(faulty-bank PRIVATE deliberate_crashes.cpp)
 target_sources(faulty-shop PRIVATE deliberate_crashes.cpp)
-add_dependencies(test-process shop bank next-bank faulty-bank faulty-shop)
+add_dependencies(test-process shop bank next-bank faulty-bank faulty-shop journal-node)
 target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>" KOMMANDER_SHOP="$<TARGET_FILE:shop>"
                            KOMMANDER_FAULTY_BANK="$<TARGET_FILE:faulty-bank>" KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>"
-                           KOMMANDER_FAULTY_SHOP="$<TARGET_FILE:faulty-shop>")
+                           KOMMANDER_FAULTY_SHOP="$<TARGET_FILE:faulty-shop>" KOMMANDER_JOURNAL_NODE="$<TARGET_FILE:journal-node>")
 add_dependencies(test-process kommander-chat)
 target_compile_definitions(test-process PRIVATE KOMMANDER_CHAT="$<TARGET_FILE:kommander-chat>")
 kommander_tests(process_disaster SOURCES disaster_test.cpp LINK process_harness kommander READS_CHECKOUT REAL_TIME TIMEOUT 900)

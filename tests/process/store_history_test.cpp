@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "tests/process/harness/program.hpp"
-#include "tests/process/harness/test.hpp"
+#include "tests/process/harness/split_and_merge.hpp"
 #include "tests/support/linearizability/checker.hpp"
 
 using namespace process_test;
@@ -104,29 +104,6 @@ private:
   std::vector<std::jthread> threads_;
 };
 
-/// Splits partition 1 and merges it again. `fault` begins during each of both operations, and returns its repair.
-void split_and_merge(cluster& servers, client& user, http_registers& registers,
-                     const std::function<std::function<void()>(std::size_t node)>& fault) {
-  auto other = kommander::partition_id{};
-  for (auto splits : {true, false}) {
-    kommander::change_partitions change = kommander::split_partition{kommander::partition_id{1}};
-    if (!splits)
-      change = kommander::merge_partitions{kommander::partition_id{1}, other};
-    change.wait = false;
-    auto victim = user.leader_of(splits ? 1 : 0, 0).node;
-    auto begun = user.change(other_than(victim, victim), change);
-    CAF_REQUIRE_EQUAL(begun.operation ? "" : begun.reason, "");
-    other = splits ? begun.partition : other;
-    auto repair = fault(victim);
-    auto ended = user.change(other_than(victim, victim), kommander::await_operation(begun.operation, timeout));
-    CAF_REQUIRE_EQUAL(std::string{to_string(ended.phase)} + ended.reason, "done");
-    CAF_CHECK(registers.await_responses(300));
-    repair();
-    for (std::size_t node = 0; node < servers.size(); ++node)
-      user.await_ready(node);
-  }
-}
-
 template <class Fault>
 void check_history(const network* net, Fault fault) {
   std::array ports{next_port(), next_port(), next_port()};
@@ -143,7 +120,9 @@ void check_history(const network* net, Fault fault) {
     http_registers registers{addresses};
     CAF_CHECK(registers.await_responses(300));
     for (auto round = 0; round < 2; ++round)
-      split_and_merge(servers, user, registers, [&](std::size_t node) { return fault(servers, node); });
+      split_and_merge(
+        servers, user, [&] { return registers.await_responses(300); },
+        [&](std::size_t node) { return fault(servers, node); });
     auto history = registers.finish();
     CAF_MESSAGE(history.size() << " operations, " << std::ranges::count_if(history, &lin::operation::is_open)
                                << " without a response");

@@ -8,7 +8,7 @@ namespace kommander::durable {
 
 namespace {
 
-/// The probes precede any name, because an error may be truncated.
+/// An error may be truncated. So the probes precede any name, and are sorted: the lowest always completes its cycle.
 constexpr std::string_view wait_prefix = "its transaction waits (";
 
 } // namespace
