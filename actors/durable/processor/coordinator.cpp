@@ -1,4 +1,6 @@
 // The coordinator's side of a transaction (../transaction/README.md). An attempt lives in memory until it commits.
+#include <bit>
+
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/durable/processor/processor.hpp"
@@ -10,10 +12,13 @@ namespace {
 /// Limit on one attempt, unless it has the deadline of a request.
 constexpr millis attempt_time_max = std::chrono::seconds{30};
 
-/// An actor runs no other input between the attempts of a transaction, so it gives up after this long.
+/// An actor runs no later request between the attempts of a transaction, so it gives up after this long.
 constexpr millis conflict_time_max = std::chrono::seconds{5};
 
+/// The backoff doubles up to this limit, or up to a part of the transaction's age if that is more. Otherwise the retries of
+/// a crowd at one actor would grow with the square of its size.
 constexpr millis conflict_backoff{2}, conflict_backoff_max{32};
+constexpr int backoff_age_divisor = 4;
 
 const failure attempt_aborted{status::errored, "the attempt of the transaction has been aborted"};
 
@@ -43,8 +48,7 @@ void processor::begin_attempt(finished_run& run, const batch_job& job) {
   if (request.delay)
     return retry_transaction(run, *request.delay);
   if (follows_open_message(run, job))
-    return retry_transaction(
-      run, {status::proposal_queue_full, bytes{"a participant has not handled an earlier message of this actor yet"}});
+    return await_earlier_messages(run);
   const transaction_id id{input.transaction->started_at, io_.context->new_version()};
   const auto* batch = std::get_if<request_batch>(input.content.get());
   auto deadline = batch != nullptr && !batch->subscription ? batch->deadline : io_.now() + attempt_time_max;
@@ -272,14 +276,38 @@ void processor::serve_abort_query(task_slot slot, const abort_query& query) {
 /// The input keeps its place and its age, so that it eventually wins.
 void processor::retry_transaction(finished_run& run, const actor_response& conflict) {
   auto& history = *run.inputs.front().transaction;
-  if (io_.now() >= time_of(hlc_timestamp{history.started_at}) + conflict_time_max)
+  auto age = io_.now() - time_of(hlc_timestamp{history.started_at});
+  if (age >= conflict_time_max)
     return fail_transaction(run, {status::no_worker, std::string{conflict.payload.view()}});
   count_attempt(run, {.conflicts = 1});
-  auto delay = exponential_backoff(conflict_backoff, history.conflicts++, conflict_backoff_max);
+  auto delay = exponential_backoff(conflict_backoff, history.conflicts++,
+                                   std::max(conflict_backoff_max, age / backoff_age_divisor));
   auto jitter = io_.context->random() % static_cast<std::uint64_t>(delay.count());
   attempts_.back_off(*run.actor.id, io_.now() + delay - millis{static_cast<millis::rep>(jitter)});
   run.actor.is_backing_off = true;
   requeue(run);
+  decide(run, attempt_aborted);
+}
+
+/// The participant may in turn be waiting for this actor to handle a message, so the queued ones must overtake the
+/// transaction. But their handlers may send further messages, so they do that ever more rarely.
+void processor::await_earlier_messages(finished_run& run) {
+  auto& inputs = run.actor.inputs;
+  auto may_overtake = [](const queued_input& each) { // those that messages have overtaken get their turn too
+    return std::holds_alternative<inbox_input>(*each.content) || each.transaction != nullptr;
+  };
+  auto& history = *run.inputs.front().transaction;
+  auto yields = std::has_single_bit(++history.message_waits) && run.kind != run_class::repair;
+  if (!yields || std::ranges::none_of(inputs, may_overtake))
+    return retry_transaction(
+      run, {status::proposal_queue_full, bytes{"a participant has not handled an earlier message of this actor yet"}});
+  input_list overtaking;
+  for (auto next = inputs.begin(); next != inputs.end();)
+    if (auto each = next++; may_overtake(*each))
+      overtaking.splice(overtaking.end(), inputs, each);
+  count_attempt(run, {.conflicts = 1});
+  requeue(run);
+  inputs.splice(inputs.begin(), overtaking);
   decide(run, attempt_aborted);
 }
 

@@ -137,6 +137,7 @@ private:
   finished_run& abort_attempt(std::uint64_t id);
   void abort_at(const durable_id& participant, std::uint64_t attempt);
   void retry_transaction(finished_run& run, const actor_response& conflict);
+  void await_earlier_messages(finished_run& run);
   void fail_transaction(finished_run& run, const failure& error);
   void rerun_with_verdict(finished_run& run, actor_response response);
   void on_attempt_completed(const finished_run& run);

@@ -231,6 +231,13 @@ CAF_TEST(the histories show bugs in transactions) {
   CAF_CHECK_NOT_EQUAL(first_complaint("decision-before-its-commit", 100, durable_test::run_transaction_backup), "");
 }
 
+CAF_TEST(tests find transactions that messages block or starve) {
+  check_found_by("messages-never-overtake", "durable_transactions",
+                 "crossing transactions that also send messages do not block each other");
+  check_found_by("messages-always-overtake", "durable_transactions",
+                 "a stream of messages through the coordinator does not starve its transaction");
+}
+
 CAF_TEST(tests find bugs in unique keys) {
   for (const auto* bug : {"participant-claims-nothing", "repair-keeps-claims", "lookup-past-intent"})
     CAF_CHECK_NOT_EQUAL(first_complaint(bug, 60, durable_test::run_unique_keys), "");

@@ -314,6 +314,42 @@ CAF_TEST(crossing transactions all finish) {
   CAF_CHECK(metrics_of(anns_node).at(3) + metrics_of(bobs_node).at(3) > 0);
 }
 
+CAF_TEST(crossing transactions that also send messages do not block each other) {
+  x.network->set_faults({0, 0, 0, 1ms, 2ms});
+  auto pay_and_notify = [](const std::string& to) {
+    return act_of([to](wallet&, context& here) {
+      here.transact<wallet>(to, adjust{1});
+      here.send<wallet>(to, adjust{100});
+    });
+  };
+  for (const auto& other : {amy, bob}) {
+    std::vector<testing::pending_ptr<failure_or<done>>> open;
+    for (auto i = 0; i < 50; ++i) {
+      open.push_back(x.call_async<wallet>(ann, pay_and_notify(other)));
+      open.push_back(x.call_async<wallet>(other, pay_and_notify(ann)));
+    }
+    for (const auto& each : open)
+      must(x.await(each));
+  }
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(balances(), "10100 5050 5050 0");
+  CAF_CHECK(metrics_of(anns_node).at(4) + metrics_of(bobs_node).at(4) == 0); // none has given up
+}
+
+CAF_TEST(a stream of messages through the coordinator does not starve its transaction) {
+  x.network->set_faults({0, 0, 0, 5ms, 10ms});
+  auto relay = act_of([this](wallet&, context& here) { here.send<wallet>(bob, adjust{0}); });
+  auto feed = act_of([this, relay](wallet&, context& here) { here.send<wallet>(ann, relay); });
+  testing::pending_ptr<failure_or<done>> payment;
+  for (auto i = 0; i < 2000 && (!payment || !payment->done()); ++i) {
+    x.call_async<wallet>(amy, feed, {.node = anns_node});
+    x.run_for(2ms);
+    if (i == 50)
+      payment = x.call_async<wallet>(ann, transaction({{bob, 1}}));
+  }
+  CAF_CHECK(payment->done() && x.await(payment).ok());
+}
+
 CAF_TEST(a snapshot read has all results or an error) {
   must(run(transaction({{amy, 2}, {bob, 3}})));
   auto read = [&](std::vector<std::string> names, await_cents order = {}) {
