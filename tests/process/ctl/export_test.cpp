@@ -344,6 +344,19 @@ CAF_TEST(a failure leaves nothing behind and replaces nothing) {
   CAF_CHECK_EQUAL(output_of("ls -A out && cat out/taken"), "taken\nmine");
 }
 
+CAF_TEST(a signal ends an export whose input has stalled and leaves nothing behind) {
+  output_of("mkdir out && mkfifo input");
+  for (const std::string signal : {"HUP", "TERM"}) {
+    // The signal may arrive just before the read begins, so the input ends afterwards.
+    CAF_CHECK(ends(1, "the export was interrupted",
+                   "kommanderctl backup export - out/new < input & exec 3> input\n"
+                   "until ls -d out/*partial*/store > /dev/null 2>&1; do sleep 0.01; done\n"
+                   "kill -s "
+                     + signal + " $!; exec 3>&-; wait $!"));
+    CAF_CHECK_EQUAL(output_of("ls -A out"), "");
+  }
+}
+
 CAF_TEST(the backup of release 0 10 has its actors and its open work) {
   if (lacks_sqlite())
     return;
