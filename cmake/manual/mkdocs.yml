@@ -53,6 +53,7 @@ nav:
           - include/reference/overload.md
           - include/reference/erasure.md
       - Durable actors:
+          - examples/guide/web_server.md
           - include/reference/durable-testing.md
           - include/reference/durable-releases.md
           - include/reference/durable-operations.md

@@ -57,8 +57,9 @@ std::string without_indentation(const std::string& text) {
 void check_code(const std::string& chapter) {
   auto page = read_file(guide + chapter + ".md");
   auto files = fs::exists(guide + chapter + ".cpp") ? read_file(guide + chapter + ".cpp") : "";
-  for (const auto* name : {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp",
-                           "../durable/trip.hpp", "../durable/shop.cpp", "blog.hpp", "13_search_test.cpp"})
+  for (const auto* name :
+       {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp", "../durable/trip.hpp",
+        "../durable/shop.cpp", "blog.hpp", "13_search.cpp", "13_search_test.cpp"})
     files += read_file(guide + name);
   files = without_indentation(files);
   auto blocks = blocks_in(page, "cpp");
@@ -157,6 +158,7 @@ CAF_TEST(a chat reaches its listeners) {
 
 CAF_TEST(a blog serves its feed to another origin) {
   follow("13_search");
+  check_code("web_server");
 }
 
 CAF_TEST(a transfer is atomic and an address has one owner) {
