@@ -9,6 +9,7 @@
 
 #include <filesystem>
 
+#include "actors/durable/request_batch.hpp"
 #include "tests/process/harness/browser.hpp"
 #include "tests/process/harness/small_disk.hpp"
 #include "tests/process/harness/test.hpp"
@@ -28,7 +29,11 @@ struct letter { std::string text; }; KOMMANDER_FIELDS(letter, text)
 struct open_up {};                   KOMMANDER_FIELDS(open_up)
 struct file_away { std::string text; }; KOMMANDER_FIELDS(file_away, text)
 struct await_open {};                KOMMANDER_FIELDS(await_open)
+struct convene { std::string with; }; KOMMANDER_FIELDS(convene, with)
+struct dawdle {};                    KOMMANDER_FIELDS(dawdle)
 // clang-format on
+
+std::atomic<bool> keeps_dawdling = true;
 
 /// A letter to a closed desk becomes a dead letter.
 struct desk {
@@ -50,6 +55,15 @@ struct desk {
     is_open = true;
   }
 
+  void on(const convene& order, context& here) {
+    here.transact<desk>(order.with, open_up{});
+    here.transact<desk>("late", dawdle{});
+  }
+
+  void on(const dawdle&) const {
+    keeps_dawdling.wait(true);
+  }
+
   /// Puts the text into each kind of row, also as a name that is not UTF-8.
   void on(const file_away& x, context& here);
 
@@ -63,7 +77,7 @@ struct desk {
   }
 };
 KOMMANDER_FIELDS(desk, is_open, letters, files)
-KOMMANDER_DURABLE(desk, forward, letter, open_up, file_away, await_open)
+KOMMANDER_DURABLE(desk, forward, letter, open_up, file_away, await_open, convene, dawdle)
 
 void desk::on(const file_away& x, context& here) {
   for (auto i = 10; i < 35; ++i)
@@ -593,6 +607,48 @@ static void browse_hostile_rows(browser& page) {
   page.await("all('#dead_letters tbody tr').length === 1");
   page.click("#asks a", "desk closed" + hostile);
   page.await_text("#waiting_asks", "desk clerk" + hostile);
+}
+
+/// A slow participant keeps the transaction open, and so another one locked.
+static void show_lock(browser& page, const durable_node& desks) {
+  auto side_of = [](const std::string& name) { return durable::hash_of({"desk", name}) > key_hash_max / 2; };
+  std::string guest = "guest";
+  while (side_of(guest) == side_of("chair"))
+    guest += 's';
+  std::jthread caller{[&] { call(desks.actor<office::desk>("chair"), office::convene{guest}); }};
+  auto release = [](std::atomic<bool>* flag) {
+    *flag = false;
+    flag->notify_all();
+  };
+  std::unique_ptr<std::atomic<bool>, decltype(release)> until_the_end{&office::keeps_dawdling};
+  CAF_CHECK(eventually([&] { return call(desks.inspector(), show_actor{{"desk", guest}, "locks"}).ok(); }));
+  page.go("/actors/desk/" + guest);
+  page.await_text("#waits", "The end of a transaction of desk chair");
+  page.await_text("#locks", "open_up");
+}
+
+CAF_TEST(the console shows a lock with its coordinator) {
+  if (lacks_browser())
+    return;
+  temporary_directory directory;
+  test::middleman_config config;
+  caf::actor_system system{config};
+  auto settings = raft_config::quick();
+  settings.host = own_address();
+  settings.port = next_port();
+  settings.http_port = next_port();
+  settings.data_dir = directory / "data";
+  settings.initial_partitions = 2;
+  auto desks = spawn_durable<office::desk>(system, settings).value();
+  try {
+    browser page{"http://" + settings.host + ":" + std::to_string(settings.http_port) + "/"};
+    page.await_text("#metrics-durable", "desk");
+    show_lock(page, desks);
+    check_no_errors(page);
+  } catch (const std::exception& x) {
+    CAF_ERROR(x.what());
+  }
+  call(desks.node(), stop{});
 }
 
 CAF_TEST(the console shows and repairs durable actors and retries and deletes dead letters) {

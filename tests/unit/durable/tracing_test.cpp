@@ -144,6 +144,16 @@ CAF_TEST(a trace follows a message and a timer and an effect across a failover) 
   CAF_CHECK(nodes.spans[2].kind == span_kind::timer && nodes.spans[2].node != nodes.spans[1].node);
 }
 
+CAF_TEST(each attempt of a transaction is a span with its participants as children) {
+  traced_cluster nodes;
+  actions["fail"] = [](context&) { throw rejection{"no"}; };
+  actions["enlist"] = [](context& here) { here.transact<walker>("bob", hop{"fail"}); };
+  nodes.walk([](context& here) { here.transact<walker>("bob", hop{}); });
+  nodes.ask<std::uint64_t>(nodes.client().with_trace(sampled).actor<walker>("ann"), hop{"enlist"});
+  nodes.run_for(2s);
+  CAF_CHECK_EQUAL(nodes.tree(), "ann.hop(bob.hop())ann.hop:not_applied(bob.hop:rejected())ann.hop:rejected()");
+}
+
 CAF_TEST(a waiting ask keeps its own trace and not that of the request that wakes it) {
   traced_cluster nodes;
   auto asks = [](context& here) { here.ask<walker>("bob", await_hop{}); };

@@ -137,11 +137,28 @@ void customer::on(const refer& x, context& here) {
   here.send<customer>("friend", x);
 }
 
+struct subscriber {
+  std::string address;
+
+  void on(const enroll& x) {
+    address = x.text;
+  }
+
+  void on(const forget&, context& here) {
+    here.destroy();
+  }
+};
+KOMMANDER_FIELDS(subscriber, address)
+KOMMANDER_DURABLE(subscriber, enroll, forget)
+KOMMANDER_UNIQUE(subscriber, by_subscribed_address, address)
+
 struct customer_cluster : own_disk, testing::basic_durable_cluster {
-  explicit customer_cluster(const durable_options& application = {})
-    : basic_durable_cluster{testing::release_of<customer>(application), {.log = [root = disk / "log"](std::size_t n) {
-                              return small_log("segment", root + std::to_string(n));
-                            }}} {}
+  explicit customer_cluster(const durable_options& application = {},
+                            std::uint32_t partitions = testing::cluster_options{}.partitions)
+    : basic_durable_cluster{testing::release_of<customer, subscriber>(application),
+                            {.partitions = partitions, .log = [root = disk / "log"](std::size_t n) {
+                               return small_log("segment", root + std::to_string(n));
+                             }}} {}
 
   std::string files_with_marker() const {
     return files_with(stores, marker) + files_with(disk / "", marker);
@@ -337,6 +354,17 @@ CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts n
     x.cut_power(node);
   x.start_all();
   CAF_CHECK(x.call<customer>("bob", forget{}).value() == "gone");
+}
+
+CAF_TEST(a unique key leaves neither claims nor intents) {
+  customer_cluster x{{}, 3};
+  for (const auto* name : {"ann", "bob", "cat", "dan"}) {
+    x.call<subscriber>(name, enroll{marker + std::string{name}}).value();
+    CAF_CHECK(!x.call<subscriber>("eve", enroll{marker + std::string{name}}));
+    x.call<subscriber>(name, forget{}).value();
+  }
+  CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
+  CAF_CHECK_EQUAL(x.files_with_marker(), "");
 }
 
 CAF_TEST(keys lose their responses only on request and still deduplicate) {
