@@ -1221,6 +1221,13 @@ public:
     return {prepare(std::move(plan)), convert};
   }
 
+  /// Only explains the mistake.
+  template <class T, class... Keys, class... Values>
+  durable_query<std::optional<std::string>> lookup(const actor_index<T, Keys...>&, const Values&...) const {
+    static_assert(std::is_void_v<T>, "a lookup needs a KOMMANDER_UNIQUE: query any other index with find");
+    return {{}, nullptr};
+  }
+
   /// Returns the query that sends `read` to up to `inspection_page_max` actors, with one request for each partition. Its
   /// results are in the order of `names`. Each read is linearizable, but together they are not a snapshot.
   template <class T, class Read, class Value = detail::query_value<T, Read>>

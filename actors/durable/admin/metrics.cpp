@@ -364,14 +364,13 @@ void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reporte
   }
 }
 
+/// It gives no number, since a node counts only the partitions that it leads.
 void add_duplicate_keys(const index_catalog& catalog, const row_counts& rows, std::vector<reported_problem>& to) {
   for (const auto& key : catalog.indexes)
-    if (auto count = count_of(rows, row_kind::duplicate, key); count > 0)
+    if (count_of(rows, row_kind::duplicate, key) > 0)
       add_problem(
         to, finding_code::duplicate_keys, "The unique key " + key.full_name(),
-        fmt::format("At least {} actors had the same value as another before the key existed. Lookups of these "
-                    "values fail.",
-                    count),
+        "Some actors had the same value before the key existed. Lookups of these values fail.",
         fmt::format("List them, and change or destroy all but one for each value: kommanderctl actor find {} {} "
                     "--duplicates --states",
                     key.type, key.name));

@@ -14,6 +14,9 @@ constexpr std::size_t garbage_entries_max = 1024;
 /// How long progress waits for a commit batch, and how long a failed step waits for its retry.
 constexpr millis progress_delay{1000}, index_retry_delay{1000};
 
+/// Actors that compete for one claim take several attempts, which is no finding until then.
+constexpr millis contended_page_time_max = std::chrono::minutes{1};
+
 constexpr millis completion_check_backoff{20};
 
 std::string first_name_of(row_kind kind) {
@@ -110,7 +113,7 @@ void index_builder::adopt(index_catalog_ptr latest) {
     if (state_.catalog.find(index.id) == nullptr)
       state_.backfills.emplace(index.id, "");
   state_.catalog = *latest;
-  retry_at_.clear();
+  failed_pages_.clear();
   io_.context->counters->clear_blocked_indexes(io_.context->partition);
   write_state({});
   // No entry may precede the row, or a leader that has not heard of the index would let that entry go stale.
@@ -127,7 +130,7 @@ void index_builder::adopt(index_catalog_ptr latest) {
 /// The oldest index goes first, unless it waits for a retry.
 std::optional<std::uint64_t> index_builder::choose_backfill() {
   for (const auto& [index, next] : state_.backfills)
-    if (auto retry = retry_at_.find(index); retry == retry_at_.end() || io_.is_due(retry->second))
+    if (auto last = failed_pages_.find(index); last == failed_pages_.end() || io_.is_due(last->second.retry_at))
       return index;
   return std::nullopt;
 }
@@ -141,6 +144,7 @@ void index_builder::start_page(std::uint64_t index) {
   io_.submit(job_kind::internal, list, [this](failure_or<record_page>& found) {
     if (!found) {
       page_.error = row_error{{}, found.error().message};
+      page_.has_lasting_error = true;
       return finish_page();
     }
     page_.next = std::move(found->next);
@@ -154,8 +158,10 @@ void index_builder::start_page(std::uint64_t index) {
 
 void index_builder::on_backfilled(const durable_id& actor, const actor_response& result) {
   require_invariant(page_.pending > 0, "each backfill ends once");
-  if (result.code != status::success && !page_.error)
+  if (result.code != status::success && !page_.has_lasting_error) {
     page_.error = row_error{actor, std::string{result.payload.view()}};
+    page_.has_lasting_error = result.code != status::proposal_queue_full;
+  }
   if (--page_.pending == 0)
     finish_page();
 }
@@ -163,12 +169,15 @@ void index_builder::on_backfilled(const durable_id& actor, const actor_response&
 void index_builder::finish_page() {
   is_busy_ = false;
   const auto& context = *io_.context;
-  context.counters->set_blocked_index(context.partition, active_->find(page_.index)->full_name(), page_.error);
+  auto& failed = failed_pages_.try_emplace(page_.index, failed_page{io_.now()}).first->second;
+  auto is_blocked = page_.has_lasting_error || io_.now() >= failed.since + contended_page_time_max;
+  context.counters->set_blocked_index(context.partition, active_->find(page_.index)->full_name(),
+                                      is_blocked ? page_.error : std::nullopt);
   if (page_.error) {
-    retry_at_[page_.index] = io_.now() + index_retry_delay;
+    failed.retry_at = io_.now() + index_retry_delay;
     return;
   }
-  retry_at_.erase(page_.index);
+  failed_pages_.erase(page_.index);
   if (page_.next) {
     state_.backfills[page_.index] = *page_.next;
     write_state(progress_delay);

@@ -43,7 +43,13 @@ private:
     std::uint64_t index = 0;
     std::optional<std::string> next = {}; ///< Name of the first record after them. Unset if there is none.
     std::size_t pending = 0;
+    bool has_lasting_error = false; ///< False if all errors are conflicts, or unavailable partitions.
     std::optional<row_error> error = {};
+  };
+
+  struct failed_page {
+    millis since = {};
+    millis retry_at = {};
   };
 
   /// Asks one partition after another whether it has backfilled a unique key.
@@ -72,7 +78,7 @@ private:
   index_catalog_ptr active_ = std::make_shared<index_catalog>();
   bool is_busy_ = false;
   backfill_page page_;
-  std::map<std::uint64_t, millis> retry_at_; ///< For the indexes whose last page has failed.
+  std::map<std::uint64_t, failed_page> failed_pages_; ///< By index.
   std::map<std::uint64_t, completion_check> completion_checks_;
   std::optional<std::string> garbage_cursor_; ///< A row name. Unset if all rows belong to active indexes.
   millis garbage_retry_at_ = {};

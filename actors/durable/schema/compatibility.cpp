@@ -70,11 +70,23 @@ private:
   }
 
   void compare_index(const member_list& before, const member_list& now) {
-    if (before != now)
-      conflict(fmt::format("the fields were {}, but are now {}: give the changed index a new name, and add \"{}\" to "
-                           "durable_options::retired",
-                           join_with(before, ", ", &schema_member::type), join_with(now, ", ", &schema_member::type),
-                           name_in_title(root_)));
+    if (before == now)
+      return;
+    auto change = is_unique_key(before) != is_unique_key(now)
+                    ? std::string{"the declaration has changed between KOMMANDER_INDEX and KOMMANDER_UNIQUE"}
+                    : fmt::format("the fields were {}, but are now {}", describe_keys(before), describe_keys(now));
+    conflict(fmt::format("{}: give the changed index a new name, and add \"{}\" to durable_options::retired", change,
+                         name_in_title(root_)));
+  }
+
+  static bool is_unique_key(const member_list& index) {
+    return !index.empty() && index.back().name == "constraint";
+  }
+
+  static std::string describe_keys(member_list index) {
+    if (is_unique_key(index))
+      index.pop_back();
+    return join_with(index, ", ", &schema_member::type);
   }
 
   void compare_fields(const std::string& owner, const member_list& before, const member_list& now) {

@@ -171,7 +171,7 @@ void describe_index(const detail::index_declaration& index, schema& to) {
     keys.push_back({fmt::format("field {}", keys.size() + 1), join_with(steps, ".")});
   }
   if (index.is_unique)
-    keys.push_back({"constraint", "(unique)"});
+    keys.push_back({"constraint", "unique"});
   if (!to.sections.emplace(fmt::format("index {}.{}", index.type, index.name), std::move(keys)).second)
     throw invalid_argument(
       fmt::format("the actor {} has two indexes with the name {}: rename one of them", index.type, index.name));

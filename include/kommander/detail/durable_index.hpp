@@ -84,7 +84,7 @@ concept compares_with_index_key =
 template <class Key, class Value>
 std::string encode_index_value(const Value& value, std::string& error) {
   static_assert(compares_with_index_key<Key, Value>,
-                "this value does not have the type of the indexed field: check the order in KOMMANDER_INDEX. A time "
+                "this value does not have the type of the indexed field: check their order in the declaration. A time "
                 "may need std::chrono::floor");
   std::string encoded;
   if constexpr (!compares_with_index_key<Key, Value>) {

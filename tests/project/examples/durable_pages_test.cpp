@@ -201,7 +201,7 @@ CAF_TEST(a transfer that its receiver rejects leaves both accounts unchanged) {
   response_in(bank.call<account>("ann", transfer{"bob", 600}));
   CAF_CHECK(ends_with(status::rejected, bank.call<account>("ann", transfer{"bob", 600})));
   auto both = response_in(bank.run(read_both(bank.client())));
-  CAF_CHECK(*both.at(0).result == 4400 && *both.at(1).result == 9600);
+  CAF_CHECK(*both.at(0).result == 4400 && sum_of(both) == 14'000);
 }
 
 CAF_TEST(an address belongs to one user) {

@@ -185,6 +185,7 @@ KOMMANDER_INDEX(indexed, by_weight, weight) // an indexed field is an integer
 KOMMANDER_UNIQUE(indexed, by_name_and_age, name, age)
 
 void mistakes_of_queries(const durable_client& people) {
+  people.lookup(by_name, "ann", 1).get(); // a lookup needs a KOMMANDER_UNIQUE
   people.lookup(by_name_and_age, "ann").get(); // a lookup needs a value for each field
   people.find(by_name(42)).get();                 // does not have the type of the indexed field
   people.find(by_name("ann").from(1.5)).get();    // does not have the type of the indexed field

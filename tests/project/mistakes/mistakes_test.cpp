@@ -131,6 +131,7 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "ask needs on",
                             "cannot return a promise",
                             "an indexed field is an integer",
+                            "a lookup needs a KOMMANDER_UNIQUE",
                             "a lookup needs a value for each field",
                             "does not have the type of the indexed field",
                             "more values than the index has fields",

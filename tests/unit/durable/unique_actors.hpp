@@ -1,4 +1,4 @@
-/// Releases of an actor: without unique keys, and with two.
+/// Releases of an actor: without unique keys, with two, and with plain indexes in their place.
 #pragma once
 
 #include "tests/unit/durable/index_actors.hpp"
@@ -74,6 +74,17 @@ KOMMANDER_FIELDS_AS(member, "member", own)
 KOMMANDER_DURABLE(member, set_profile, set_profiles, send_profile, leave, get_profile)
 KOMMANDER_UNIQUE(member, by_email, own.email)
 KOMMANDER_UNIQUE(member, by_handle, own.handles)
+
+using member_with_plain_indexes = basic_member<3>;
+KOMMANDER_FIELDS_AS(member_with_plain_indexes, "member", own)
+KOMMANDER_DURABLE(member_with_plain_indexes, set_profile, set_profiles, send_profile, leave, get_profile)
+
+namespace plain {
+
+KOMMANDER_INDEX(member_with_plain_indexes, by_email, own.email)
+KOMMANDER_INDEX(member_with_plain_indexes, by_handle, own.handles)
+
+} // namespace plain
 
 inline testing::durable_release without_keys(durable_options options = {}) {
   return testing::release_of<member_without_keys>(std::move(options));

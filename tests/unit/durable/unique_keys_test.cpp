@@ -209,6 +209,13 @@ CAF_TEST(a retired key is no longer enforced and leaves no claim) {
   CAF_CHECK(!x.rows().contains(row_kind::claim));
 }
 
+CAF_TEST(a release cannot turn a key into a plain index unnoticed) {
+  must(store("ann", {"a@"}));
+  auto started = x.try_install(1, testing::release_of<member_with_plain_indexes>());
+  CAF_CHECK(
+    says(started, "has changed between KOMMANDER_INDEX and KOMMANDER_UNIQUE: give the changed index a new name"));
+}
+
 CAF_TEST(an actor has a limited number of values) {
   profile many;
   while (many.handles.size() < unique_entries_max)
@@ -253,6 +260,25 @@ CAF_TEST(a new key lists the duplicates until they are resolved) {
   must(x.call<member>("bob", leave{}));
   CAF_CHECK(duplicates().empty() && owner_of("a@") == "cat");
   CAF_CHECK_EQUAL(duplicate_findings(), "");
+}
+
+CAF_TEST(a crowd with one value is claimed and resolved without a finding of a blocked backfill) {
+  std::vector<testing::pending_ptr<failure_or<done>>> open;
+  auto store_all = [&](const auto& email_of) {
+    for (auto i = 0; i < 600; ++i)
+      open.push_back(x.call_async<member>(std::to_string(i), set_profile{{email_of(i)}}));
+    for (const auto& each : std::exchange(open, {}))
+      must(x.await(each));
+  };
+  store_all([](int) { return std::string{"unknown@"}; });
+  x.network->set_faults({0, 0, 0, 4ms, 6ms});
+  x.install(with_keys());
+  while (!x.run(x.client().count(by_email.duplicates())))
+    CAF_REQUIRE(
+      std::ranges::count(must(x.call(1, get_diagnosis{})).findings, finding_code::index_blocked, &finding::code) == 0);
+  CAF_CHECK_EQUAL(must(x.run(x.client().count(by_email.duplicates()))), 600U);
+  store_all([](int i) { return std::to_string(i) + "@"; });
+  CAF_CHECK_EQUAL(must(x.run(x.client().count(by_email.duplicates()))), 0U);
 }
 
 CAF_TEST(a lookup fails until each partition has backfilled the key) {
