@@ -55,7 +55,7 @@ struct local_origin {
 struct transaction_history {
   std::uint64_t started_at = 0; ///< See `transaction_id`.
   std::uint64_t conflicts = 0;
-  std::uint64_t message_waits = 0; ///< Attempts that had to follow an earlier message.
+  bool has_yielded = false; ///< True if messages have overtaken it since its last backoff.
   std::optional<transaction_verdict> verdict = {};
 };
 

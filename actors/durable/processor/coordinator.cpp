@@ -1,6 +1,4 @@
 // The coordinator's side of a transaction (../transaction/README.md). An attempt lives in memory until it commits.
-#include <bit>
-
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/durable/processor/processor.hpp"
@@ -290,15 +288,16 @@ void processor::retry_transaction(finished_run& run, const actor_response& confl
 }
 
 /// The participant may in turn be waiting for this actor to handle a message, so the queued ones must overtake the
-/// transaction. But their handlers may send further messages, so they do that ever more rarely.
+/// transaction. But their handlers may send further messages, so that alternates with the growing backoff.
 void processor::await_earlier_messages(finished_run& run) {
   auto& inputs = run.actor.inputs;
   auto may_overtake = [](const queued_input& each) { // those that messages have overtaken get their turn too
     return std::holds_alternative<inbox_input>(*each.content) || each.transaction != nullptr;
   };
   auto& history = *run.inputs.front().transaction;
-  auto yields = std::has_single_bit(++history.message_waits) && run.kind != run_class::repair;
-  if (!yields || std::ranges::none_of(inputs, may_overtake))
+  history.has_yielded =
+    !history.has_yielded && run.kind != run_class::repair && std::ranges::any_of(inputs, may_overtake);
+  if (!history.has_yielded)
     return retry_transaction(
       run, {status::proposal_queue_full, bytes{"a participant has not handled an earlier message of this actor yet"}});
   input_list overtaking;

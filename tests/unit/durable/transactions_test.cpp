@@ -324,9 +324,9 @@ CAF_TEST(crossing transactions that also send messages do not block each other) 
   };
   for (const auto& other : {amy, bob}) {
     std::vector<testing::pending_ptr<failure_or<done>>> open;
-    for (auto i = 0; i < 50; ++i) {
-      open.push_back(x.call_async<wallet>(ann, pay_and_notify(other)));
-      open.push_back(x.call_async<wallet>(other, pay_and_notify(ann)));
+    for (std::size_t i = 0; i < 50; ++i) { // from several clients, so that requests queue up ahead of the messages
+      open.push_back(x.call_async<wallet>(ann, pay_and_notify(other), {.node = i % 4}));
+      open.push_back(x.call_async<wallet>(other, pay_and_notify(ann), {.node = i % 4}));
     }
     for (const auto& each : open)
       must(x.await(each));
@@ -334,20 +334,6 @@ CAF_TEST(crossing transactions that also send messages do not block each other) 
   x.wait_until_idle();
   CAF_CHECK_EQUAL(balances(), "10100 5050 5050 0");
   CAF_CHECK(metrics_of(anns_node).at(4) + metrics_of(bobs_node).at(4) == 0); // none has given up
-}
-
-CAF_TEST(a stream of messages through the coordinator does not starve its transaction) {
-  x.network->set_faults({0, 0, 0, 5ms, 10ms});
-  auto relay = act_of([this](wallet&, context& here) { here.send<wallet>(bob, adjust{0}); });
-  auto feed = act_of([this, relay](wallet&, context& here) { here.send<wallet>(ann, relay); });
-  testing::pending_ptr<failure_or<done>> payment;
-  for (auto i = 0; i < 2000 && (!payment || !payment->done()); ++i) {
-    x.call_async<wallet>(amy, feed, {.node = anns_node});
-    x.run_for(2ms);
-    if (i == 50)
-      payment = x.call_async<wallet>(ann, transaction({{bob, 1}}));
-  }
-  CAF_CHECK(payment->done() && x.await(payment).ok());
 }
 
 CAF_TEST(a snapshot read has all results or an error) {
@@ -431,6 +417,24 @@ CAF_TEST(a decision passes the suspension of a type and follows a split) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(a stream of messages through the coordinator does not starve its transaction) {
+  inspected_cluster x{testing::release_of<wallet>(), {.partitions = 4}}; // with replicas, so that commits take time
+  x.network->set_faults({0, 0, 0, 5ms, 10ms});
+  std::string bob = "bob";
+  while (x.partition_of<wallet>(bob) == x.partition_of<wallet>("ann"))
+    bob += 'b';
+  auto relay = act_of([bob](wallet&, context& here) { here.send<wallet>(bob, adjust{0}); });
+  auto feed = act_of([relay](wallet&, context& here) { here.send<wallet>("ann", relay); });
+  testing::pending_ptr<failure_or<done>> payment;
+  for (std::size_t i = 0; i < 1500 && (!payment || !payment->done()); ++i) {
+    x.call_async<wallet>("feeder" + std::to_string(i % 40), feed, {.node = i % 4});
+    x.run_for(2ms);
+    if (i == 200)
+      payment = x.call_async<wallet>("ann", two_partitions::transaction({{bob, 1}}));
+  }
+  CAF_CHECK(payment->done() && x.await(payment).ok());
+}
 
 CAF_TEST(a transaction takes one commit within a partition and two in a row across two) {
   using namespace host_app;
