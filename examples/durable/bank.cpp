@@ -1,4 +1,5 @@
-/// bank: a node that hosts the accounts in bank.hpp. With `--load`, a client that moves money and checks the total.
+/// bank: a node that hosts the accounts in bank.hpp. With `--load`, a client that moves
+/// money and checks the total.
 #include "bank.hpp"
 
 #include <kommander/service.hpp>
@@ -27,8 +28,8 @@ void serve(kommander::service& app) {
   kommander::durable_options options;
   options.offer_http<account, deposit, transfer, reserve, capture, get_funds>();
   options.on_effect<mail>([](const mail& message, const kommander::effect_info& info) {
-    print_line("mail " + info.id + " to " + info.actor.name + ": " + std::to_string(message.cents)
-               + " cents have arrived");
+    print_line("mail " + info.id + " to " + info.actor.name + ": "
+               + std::to_string(message.cents) + " cents have arrived");
   });
   app.start_durable<account>(options);
   print_line("the bank is up");
@@ -48,15 +49,17 @@ std::int64_t total_balance(const kommander::durable_client& bank) {
   return sum;
 }
 
-void transfer_until_signal(kommander::service& app, const kommander::durable_client& bank) {
+void transfer_until_signal(kommander::service& app,
+                           const kommander::durable_client& bank) {
   std::atomic<std::uint64_t> transfers = 0;
   auto work = [&](std::stop_token end, unsigned seed) {
     for (std::mt19937_64 random{seed}; !end.stop_requested();) {
       auto from = random() % accounts;
       auto to = from + 1 + random() % (accounts - 1);
       transfer order{name_of(to), static_cast<std::int64_t>(1 + random() % 100)};
+      // The total holds whatever the outcome.
       if (auto sent = call(bank.actor<account>(name_of(from)), order); !sent)
-        print_line("a transfer has failed: " + sent.error().message); // the total holds whatever the outcome
+        print_line("a transfer has failed: " + sent.error().message);
       else if (auto count = ++transfers; count % 500 == 0)
         print_line(std::to_string(count) + " transfers");
     }
@@ -76,12 +79,17 @@ void generate_load(kommander::service& app, const std::string& addresses) {
   for (unsigned i = 0; i < accounts; ++i)
     or_throw(call(bank.actor<account>(name_of(i)), deposit{100'000}));
   auto before = total_balance(bank);
-  print_line("before: " + std::to_string(before) + " cents in " + std::to_string(accounts) + " accounts");
+  print_line("before: " + std::to_string(before) + " cents in " + std::to_string(accounts)
+             + " accounts");
   transfer_until_signal(app, bank);
   auto after = total_balance(bank);
-  for (auto tries = 0; after != before && tries < 600; ++tries, after = total_balance(bank))
-    std::this_thread::sleep_for(100ms); // a transfer that has timed out may commit between two of the reads
-  print_line("after: " + std::to_string(after) + " cents in " + std::to_string(accounts) + " accounts");
+  // A transfer that has timed out may commit between two of the reads.
+  for (auto tries = 0; after != before && tries < 600; ++tries) {
+    std::this_thread::sleep_for(100ms);
+    after = total_balance(bank);
+  }
+  print_line("after: " + std::to_string(after) + " cents in " + std::to_string(accounts)
+             + " accounts");
   if (after != before)
     throw std::runtime_error{"the sum of money has changed"};
 }
@@ -95,4 +103,6 @@ void run(kommander::service& app) {
 
 } // namespace
 
-KOMMANDER_MAIN(run, .options = {{"load", "HOST:PORT,...", "Run no node, but send transfers to these client ports."}})
+KOMMANDER_MAIN(run,
+               .options = {{"load", "HOST:PORT,...",
+                            "Run no node, but send transfers to these client ports."}})

@@ -1,4 +1,5 @@
-/// A bank: each account is a durable actor. It shows a transaction, messages between actors, timers and effects.
+/// A bank: each account is a durable actor. It shows a transaction, messages between
+/// actors, timers and effects.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -28,7 +29,8 @@ struct mail { std::int64_t cents = 0; };                                 KOMMAND
 
 inline std::int64_t checked_amount(std::int64_t cents) {
   if (cents < 1 || cents > 1'000'000'000)
-    throw kommander::rejection{"the amount is " + std::to_string(cents) + " cents, but must be 1 to 1000000000"};
+    throw kommander::rejection{"the amount is " + std::to_string(cents)
+                               + " cents, but must be 1 to 1000000000"};
   return cents;
 }
 
@@ -44,7 +46,7 @@ struct account {
   std::int64_t on(const transfer& order, kommander::context& here) {
     if (order.to == here.name())
       throw kommander::rejection{"a transfer needs two different accounts"};
-    here.transact<account>(order.to, credit{order.cents}); // both accounts change, or neither does
+    here.transact<account>(order.to, credit{order.cents}); // both change, or neither
     return withdraw(order.cents);
   }
 
@@ -60,7 +62,8 @@ struct account {
   }
 
   void on(const capture& order, kommander::context& here) {
-    here.send<account>(order.to, credit{end_reservation(order.id)}); // exactly once, soon after the commit
+    // It arrives exactly once, soon after the commit.
+    here.send<account>(order.to, credit{end_reservation(order.id)});
     here.cancel(order.id);
   }
 
@@ -85,7 +88,8 @@ private:
   std::int64_t end_reservation(const std::string& id) {
     auto found = reservations.extract(id);
     if (!found)
-      throw kommander::rejection{"the reservation " + id + " does not exist, or has ended"};
+      throw kommander::rejection{"the reservation " + id
+                                 + " does not exist, or has ended"};
     return found.mapped();
   }
 };

@@ -1,4 +1,5 @@
-/// A workflow: an order takes goods from the stock, waits for a human approval, and charges a card at a payment provider.
+/// A workflow: an order takes goods from the stock, waits for a human approval, and
+/// charges a card at a payment provider.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -111,11 +112,13 @@ enum class phase : std::uint8_t {
   refunded,
   unknown,
 };
-KOMMANDER_ENUM(phase, empty, reserving, unapproved, charging, refunding, delivered, cancelled, refunded, unknown)
+KOMMANDER_ENUM(phase, empty, reserving, unapproved, charging, refunding, delivered,
+               cancelled, refunded, unknown)
 
 struct progress {
   phase now = phase::empty;
-  /// The receipt number if delivered, the reason if cancelled, and the charge's id from `refunding` on.
+  /// The receipt number if delivered, the reason if cancelled, and the charge's id from
+  /// `refunding` on.
   std::string detail = {};
 };
 KOMMANDER_FIELDS(progress, now, detail)
@@ -130,7 +133,8 @@ struct order {
   std::uint64_t cents = 0;
   progress state;
   kommander::promise<progress> response;
-  /// When the current phase began. An order that was stored without this field reads as 1970, and so sorts as the oldest.
+  /// When the current phase began. An order that was stored without this field reads as
+  /// 1970, and so sorts as the oldest.
   std::chrono::sys_time<std::chrono::milliseconds> since;
 
   auto on(const place& request, context& here) {

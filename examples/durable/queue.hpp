@@ -1,4 +1,5 @@
-/// A work queue with leases and retries. Jobs are table rows, so it can hold millions of them.
+/// A work queue with leases and retries. Jobs are table rows, so it can hold millions of
+/// them.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -31,13 +32,14 @@ KOMMANDER_FIELDS(counts, ready, leased, paused, failed, finished)
 struct list_failed { std::uint64_t from = 0; };                      KOMMANDER_FIELDS(list_failed, from)
 // clang-format on
 
-/// Each job is in exactly one table. A leased or paused job also has a timer, named after its id.
+/// Each job is in exactly one table. A leased or paused job also has a timer, named after
+/// its id.
 struct queue {
   std::uint64_t last_id = 0, finished = 0;
   kommander::table<std::uint64_t, job> ready, leased, paused, failed;
 
   std::uint64_t on(const add& request) {
-    if (request.work.size() > 4096) // so that the response to `list_failed` fits into a message
+    if (request.work.size() > 4096) // the response to `list_failed` must fit a message
       throw kommander::rejection{"the work has more than 4096 bytes"};
     ++last_id;
     ready.put(last_id, {last_id, request.work});
@@ -66,7 +68,8 @@ struct queue {
     if (released.attempt == attempts_max)
       return failed.put(released.id, released);
     paused.put(released.id, released);
-    here.send_after(std::to_string(released.id), std::chrono::seconds{1 << released.attempt}, retry{released.id});
+    here.send_after(std::to_string(released.id),
+                    std::chrono::seconds{1 << released.attempt}, retry{released.id});
   }
 
   void on(const retry& timer) {

@@ -1,4 +1,5 @@
-/// shop: a node that hosts orders and carts. With `--serve-payments`, the unreliable payment provider that it calls.
+/// shop: a node that hosts orders and carts. With `--serve-payments`, the unreliable
+/// payment provider that it calls.
 #include "cart.hpp"
 #include "order.hpp"
 #include "payment_books.hpp"
@@ -20,9 +21,11 @@ using kommander::effect_info;
 
 namespace {
 
-std::string post(const std::string& url, const char* path, const httplib::Params& form, const effect_info& call) {
+std::string post(const std::string& url, const char* path, const httplib::Params& form,
+                 const effect_info& call) {
   httplib::Client client{url};
-  client.set_connection_timeout(call.timeout / 3); // the policy cannot interrupt a blocking call
+  // The policy cannot interrupt a blocking call.
+  client.set_connection_timeout(call.timeout / 3);
   client.set_read_timeout(call.timeout / 3);
   if (!call.traceparent.empty())
     client.set_default_headers({{"traceparent", call.traceparent}});
@@ -31,7 +34,8 @@ std::string post(const std::string& url, const char* path, const httplib::Params
     return response->body;
   if (response && response->status == 402)
     throw rejection{response->body}; // final: the provider never charges this id
-  throw std::runtime_error{url + ": " + (response ? response->body : to_string(response.error()))}; // retried
+  auto reason = response ? response->body : to_string(response.error());
+  throw std::runtime_error{url + ": " + reason}; // retried
 }
 
 void store_cart(const std::string& file, const cart_changed& x, const effect_info& call) {
@@ -39,8 +43,10 @@ void store_cart(const std::string& file, const cart_changed& x, const effect_inf
     CREATE TABLE IF NOT EXISTS carts(name TEXT PRIMARY KEY, sequence INTEGER, items TEXT);
     INSERT INTO carts VALUES(%Q, %lld, %Q) ON CONFLICT(name) DO UPDATE
       SET sequence = excluded.sequence, items = excluded.items WHERE excluded.sequence > sequence)";
-  auto items = nlohmann::json(x.items).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  auto* query = sqlite3_mprintf(sql, call.actor.name.c_str(), static_cast<long long>(call.sequence), items.c_str());
+  auto items = nlohmann::json(x.items).dump(-1, ' ', false,
+                                            nlohmann::json::error_handler_t::replace);
+  auto* query = sqlite3_mprintf(sql, call.actor.name.c_str(),
+                                static_cast<long long>(call.sequence), items.c_str());
   sqlite3* db = nullptr;
   auto is_stored = query != nullptr && sqlite3_open(file.c_str(), &db) == SQLITE_OK
                    && sqlite3_busy_timeout(db, 5000) == SQLITE_OK
@@ -55,18 +61,24 @@ void serve_shop(kommander::service& app) {
   auto url = "http://" + app.option("payments");
   auto charge_card = [url](const charge& x, const effect_info& call) {
     auto cents = std::to_string(x.cents);
-    return post(url, "/charge", {{"id", call.id}, {"order", call.actor.name}, {"card", x.card}, {"cents", cents}},
-                call);
+    return post(
+      url, "/charge",
+      {{"id", call.id}, {"order", call.actor.name}, {"card", x.card}, {"cents", cents}},
+      call);
   };
   auto refund_card = [url](const refund& x, const effect_info& call) {
     post(url, "/refund", {{"id", x.charge_id}}, call);
   };
   kommander::durable_options options;
-  options.on_effect<charge>(charge_card, {.timeout = 5s, .attempts = 3, .concurrency = 32});
-  options.on_effect<refund>(refund_card, {.timeout = 5s, .attempts = 1000, .backoff_max = 5s});
-  options.on_effect<cart_changed>(std::bind_front(store_cart, app.option("database")), {.ordered = true});
+  options.on_effect<charge>(charge_card,
+                            {.timeout = 5s, .attempts = 3, .concurrency = 32});
+  options.on_effect<refund>(refund_card,
+                            {.timeout = 5s, .attempts = 1000, .backoff_max = 5s});
+  options.on_effect<cart_changed>(std::bind_front(store_cart, app.option("database")),
+                                  {.ordered = true});
   options.keep_history<order>().keep_history<stock>();
-  options.offer_http<order, place, approve, cancel, get_price, get_progress, get_outcome>();
+  options.offer_http<order, place, approve, cancel>();
+  options.offer_http<order, get_price, get_progress, get_outcome>();
   options.offer_http(by_phase);
   options.offer_http<stock, fill, get_pieces>();
   options.offer_http<cart, set_item, check_out>();
@@ -84,21 +96,27 @@ void serve_payments(kommander::service& app) {
   auto percent = std::stoul(app.option("fault-percent"));
   httplib::Server server;
   server.new_task_queue = [] { return new httplib::ThreadPool{128}; };
-  server.Post("/charge|/refund", [&](const httplib::Request& request, httplib::Response& response) {
-    auto field = [&](const char* name) { return request.get_param_value(name); };
-    std::random_device random;
-    auto fate = field("card") == "silent" ? never_responds : random() % 100 < percent ? fault(random() % none) : none;
-    std::this_thread::sleep_for(fate == books_late ? 3000ms : 200ms);
-    std::optional<std::string> result = "";
-    if (std::lock_guard lock{mutex}; fate != fails && request.path == "/refund")
-      books.refund(field("id"));
-    else if (fate != fails)
-      result = books.charge(field("id"), field("order"), field("card"), std::stoull(field("cents")));
-    if (fate == never_responds)
-      std::this_thread::sleep_for(3s); // the caller has hung up by then
-    response.status = fate != none ? 503 : result ? 200 : 402;
-    response.set_content(fate != none ? "unavailable" : result.value_or("the card is declined"), "text/plain");
-  });
+  server.Post(
+    "/charge|/refund", [&](const httplib::Request& request, httplib::Response& response) {
+      auto field = [&](const char* name) { return request.get_param_value(name); };
+      std::random_device random;
+      auto fate = field("card") == "silent"  ? never_responds
+                  : random() % 100 < percent ? fault(random() % none)
+                                             : none;
+      std::this_thread::sleep_for(fate == books_late ? 3000ms : 200ms);
+      std::optional<std::string> result = "";
+      if (std::lock_guard lock{mutex}; fate != fails && request.path == "/refund")
+        books.refund(field("id"));
+      else if (fate != fails)
+        result = books.charge(field("id"), field("order"), field("card"),
+                              std::stoull(field("cents")));
+      if (fate == never_responds)
+        std::this_thread::sleep_for(3s); // the caller has hung up by then
+      response.status = fate != none ? 503 : result ? 200 : 402;
+      response.set_content(fate != none ? "unavailable"
+                                        : result.value_or("the card is declined"),
+                           "text/plain");
+    });
   server.Get("/books", [&](const httplib::Request&, httplib::Response& response) {
     std::lock_guard lock{mutex};
     std::map<std::string, std::uint64_t> cents;
@@ -108,7 +126,8 @@ void serve_payments(kommander::service& app) {
   });
   auto address = kommander::or_throw(kommander::parse_endpoint(app.option("payments")));
   if (!server.bind_to_port(address.host, address.port))
-    throw std::runtime_error{"cannot listen at " + app.option("payments") + ": change --payments"};
+    throw std::runtime_error{"cannot listen at " + app.option("payments")
+                             + ": change --payments"};
   std::jthread listener{[&] { server.listen_after_bind(); }};
   while (!server.is_running()) // an earlier `stop` would be ignored
     std::this_thread::yield();
@@ -122,7 +141,10 @@ void run(kommander::service& app) {
 
 } // namespace
 
-KOMMANDER_MAIN(run, .options = {{"payments", "HOST:PORT", "Address of the payment provider.", "127.0.0.1:7300"},
-                                {"database", "FILE", "SQLite database for the carts.", "carts.db"},
-                                {"serve-payments", "", "Run no node, but the payment provider.", "false"},
-                                {"fault-percent", "NUMBER", "Share of the provider's requests that go wrong.", "0"}})
+KOMMANDER_MAIN(
+  run,
+  .options = {
+    {"payments", "HOST:PORT", "Address of the payment provider.", "127.0.0.1:7300"},
+    {"database", "FILE", "SQLite database for the carts.", "carts.db"},
+    {"serve-payments", "", "Run no node, but the payment provider.", "false"},
+    {"fault-percent", "NUMBER", "Share of the provider's requests that go wrong.", "0"}})

@@ -1,4 +1,5 @@
-/// A saga: a trip books a flight and a hotel, and charges a card. If a step fails, it undoes the earlier ones.
+/// A saga: a trip books a flight and a hotel, and charges a card. If a step fails, it
+/// undoes the earlier ones.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -39,7 +40,8 @@ struct charge {
 };
 KOMMANDER_FIELDS(charge, card, cents)
 
-/// The effect that undoes a step. The service must also decline a call with this id that has yet to reach it.
+/// The effect that undoes a step. The service must also decline a call with this id that
+/// has yet to reach it.
 struct undo {
   std::string service;
   std::string call_id;

@@ -1,4 +1,4 @@
-/// Chapter 10: a payment between two accounts, whose caller awaits the receiver's verdict.
+/// Chapter 10: a payment whose caller awaits the receiver's verdict.
 #include <kommander/service.hpp>
 
 #include <cstdint>

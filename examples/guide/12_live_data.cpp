@@ -1,4 +1,5 @@
-/// Chapter 12: a chat room, with a waiting read for its lines and a watch for their number.
+/// Chapter 12: a chat room, with a waiting read for its lines and a watch for their
+/// number.
 #include <kommander/service.hpp>
 
 #include <cstdint>
@@ -42,9 +43,13 @@ void run(kommander::service& app) {
   kommander::durable_options options;
   options.offer_http<room, say, get_lines, get_count>();
   auto chat = app.start_durable<room>(options);
-  auto watch = chat.watch<room>("lobby", get_count{}, [](const kommander::failure_or<std::uint64_t>& count) {
-    std::cout << (count ? std::to_string(*count) + " lines" : count.error().message) << std::endl;
-  });
+  auto print_count = [](const kommander::failure_or<std::uint64_t>& count) {
+    if (count)
+      std::cout << *count << " lines" << std::endl;
+    else
+      std::cout << count.error().message << std::endl;
+  };
+  auto watch = chat.watch<room>("lobby", get_count{}, print_count);
   app.serve();
 }
 

@@ -1,4 +1,5 @@
-/// Chapter 13: the backend of a blog, with cpp-httplib in front of the actors of blog.hpp.
+/// Chapter 13: the backend of a blog, with cpp-httplib in front of the actors of
+/// blog.hpp.
 #include "blog.hpp"
 
 #include <kommander/http.hpp>
@@ -35,7 +36,7 @@ auto condition_of(const Request& request) {
 }
 
 failure_or<feed_page> load_feed(const durable_client& actors, const Request& request) {
-  kommander::page_options options{.limit = 2, .reverse = true}; // small, to show the paging
+  kommander::page_options options{.limit = 2, .reverse = true}; // small, to show paging
   options.after = request.get_param_value("after");
   auto found = actors.find(condition_of(request), get_summary{}, options).get();
   if (!found)
@@ -50,7 +51,8 @@ failure_or<feed_page> load_feed(const durable_client& actors, const Request& req
     authors.insert(result->author);
   }
 
-  auto profiles = actors.read_all<profile>({authors.begin(), authors.end()}, get_name{}).get();
+  auto profiles =
+    actors.read_all<profile>({authors.begin(), authors.end()}, get_name{}).get();
   if (!profiles)
     return profiles.error();
   for (const auto& [name, result] : *profiles)
@@ -58,9 +60,11 @@ failure_or<feed_page> load_feed(const durable_client& actors, const Request& req
   return page;
 }
 
-/// Sends a message to the actor that the path names. The body has the fields of the message.
+/// Sends a message to the actor that the path names. The body has the fields of the
+/// message.
 template <class Actor, class Message>
-failure_or<kommander::done> send_body(const durable_client& actors, const Request& request) {
+failure_or<kommander::done> send_body(const durable_client& actors,
+                                      const Request& request) {
   kommander::idempotency_key key{request.get_header_value("Idempotency-Key")};
   if (key.text.empty())
     return kommander::invalid_argument("a write needs the header Idempotency-Key");
@@ -131,5 +135,7 @@ void run(kommander::service& app) {
   app.serve();
 }
 
-KOMMANDER_MAIN(run, .options = {{"api", "HOST:PORT", "Address of the blog's API.", "127.0.0.1:7300"},
-                                {"origin", "URL", "Origin of the front end.", "http://localhost:5173"}})
+KOMMANDER_MAIN(run,
+               .options = {
+                 {"api", "HOST:PORT", "Address of the blog's API.", "127.0.0.1:7300"},
+                 {"origin", "URL", "Origin of the front end.", "http://localhost:5173"}})

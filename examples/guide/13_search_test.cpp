@@ -16,7 +16,8 @@ void a_cursor_survives_a_crash() {
   using names = std::vector<std::string>;
   testing::durable_cluster<article, profile> nodes{{.partitions = 3}};
   for (std::string name : {"smaug", "fafnir", "ladon"}) {
-    check(nodes.call<article>(name, publish{name, "ann", {"dragons"}}).ok(), "ann publishes");
+    check(nodes.call<article>(name, publish{name, "ann", {"dragons"}}).ok(),
+          "ann publishes");
     nodes.run_for(1s);
   }
 
@@ -33,7 +34,8 @@ void a_cursor_survives_a_crash() {
 void too_many_tags_are_rejected() {
   testing::standalone_actor<article> smaug{"smaug"};
   auto result = smaug.call(publish{"Smaug", "ann", std::vector<std::string>(11, "gold")});
-  check(!result && result.error().code == kommander::status::rejected, "11 tags are too many");
+  check(!result && result.error().code == kommander::status::rejected,
+        "11 tags are too many");
 }
 
 int main() try {

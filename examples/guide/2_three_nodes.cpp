@@ -1,4 +1,5 @@
-/// Chapter 2: the concert of chapter 1 as a service. The options decide how many nodes the cluster has.
+/// Chapter 2: the concert of chapter 1 as a service. The options decide how many nodes
+/// the cluster has.
 #include <kommander/service.hpp>
 
 struct buy {

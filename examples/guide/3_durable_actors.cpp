@@ -1,4 +1,5 @@
-/// Chapter 3: a concert that sells each seat once. It shows rejections, reads, a table and idempotency keys.
+/// Chapter 3: a concert that sells each seat once. It shows rejections, reads, a table
+/// and idempotency keys.
 #include <kommander/service.hpp>
 
 #include <iostream>
@@ -37,7 +38,8 @@ struct concert {
 KOMMANDER_FIELDS(concert, seats, owners)
 KOMMANDER_DURABLE(concert, buy, get_owner)
 
-void sell(const kommander::durable_client& shop, const std::string& order_id, const buy& order) {
+void sell(const kommander::durable_client& shop, const std::string& order_id,
+          const buy& order) {
   auto jazz = shop.actor<concert>("jazz", kommander::idempotency_key{order_id});
   auto rest = kommander::call(jazz, order);
   std::cout << order_id << ", seat " << order.seat << " for " << order.customer << ": ";
@@ -57,7 +59,8 @@ void run(kommander::service& app) {
   sell(shop, "order 1", buy{7, "ann"}); // as if the first response was lost
   for (const auto* name : {"jazz", "opera"}) {
     auto owner = kommander::call(shop.actor<concert>(name), get_owner{7});
-    std::cout << name << ", seat 7: " << (owner ? owner->value_or("free") : owner.error().message) << std::endl;
+    auto status = owner ? owner->value_or("free") : owner.error().message;
+    std::cout << name << ", seat 7: " << status << std::endl;
   }
 }
 

@@ -8,8 +8,9 @@
 using namespace tickets;
 
 void print_ticket(const mail& ticket, const kommander::effect_info& info) {
-  auto line = "mail to " + ticket.customer + ": " + info.actor.name + ", seat " + std::to_string(ticket.seat) + "\n";
-  std::cout << line << std::flush; // a single write, because effects run on several threads
+  auto line = "mail to " + ticket.customer + ": " + info.actor.name + ", seat "
+              + std::to_string(ticket.seat) + "\n";
+  std::cout << line << std::flush; // one write, because effects run on several threads
 }
 
 void run(kommander::service& app) {

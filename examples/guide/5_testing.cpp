@@ -29,7 +29,8 @@ void a_reservation_expires() {
 void a_sale_survives_a_crash(std::uint64_t seed) {
   std::set<std::string> mails;
   kommander::durable_options options;
-  options.on_effect<mail>([&](const mail&, const kommander::effect_info& info) { mails.insert(info.id); });
+  options.on_effect<mail>(
+    [&](const mail&, const kommander::effect_info& info) { mails.insert(info.id); });
   testing::durable_cluster<concert, wallet> shop{{.seed = seed}, options};
   shop.network->set_faults({.loss = 0.05, .duplication = 0.05, .delay_max = 20ms});
   shop.call<wallet>("ann", deposit{3000});
@@ -51,7 +52,8 @@ void a_sale_survives_a_crash(std::uint64_t seed) {
 
 void a_mail_is_retried() {
   kommander::durable_options options;
-  options.on_effect<mail>([](const mail&, const kommander::effect_info&) {}, {.timeout = 5s});
+  options.on_effect<mail>([](const mail&, const kommander::effect_info&) {},
+                          {.timeout = 5s});
   testing::durable_cluster<concert, wallet> shop{{}, options};
   auto mailer = shop.script<mail>();
   mailer.fail("502").hang().complete();

@@ -1,4 +1,5 @@
-/// Chapter 6: the log itself, with a state machine in memory. Each node tries to buy the same seat.
+/// Chapter 6: the log itself, with a state machine in memory. Each node tries to buy the
+/// same seat.
 #include <kommander/service.hpp>
 
 #include <iostream>
@@ -9,7 +10,8 @@
 using namespace kommander;
 
 state_machine::behavior_type box_office() {
-  auto owners = std::make_shared<std::map<std::string, std::string>>(); // "jazz/7" -> "ann"
+  // For example "jazz/7" -> "ann".
+  auto owners = std::make_shared<std::map<std::string, std::string>>();
   auto apply = [owners](const entry& next) {
     std::string order{next.payload.view()};
     auto space = order.find(' ');
@@ -28,12 +30,16 @@ state_machine::behavior_type box_office() {
   };
 }
 
-void buy_and_query(const raft_actor& node, const std::string& seat, const std::string& customer) {
-  auto sold = call(node, propose{.type = "buy", .payloads = seat + " " + customer, .key = seat});
-  auto owner = call(node, query{.payload = bytes{seat}, .policy = read_policy::follower, .key = seat});
-  std::cout << "order: " + (sold ? std::string{sold->response.view()} : sold.error().message) + "\n"
-            << "owner: " + (owner ? std::string{owner->response.view()} : owner.error().message) + "\n"
-            << std::flush;
+void buy_and_query(const raft_actor& node, const std::string& seat,
+                   const std::string& customer) {
+  propose order{.type = "buy", .payloads = seat + " " + customer, .key = seat};
+  auto sold = call(node, order);
+  query lookup{.payload = bytes{seat}, .policy = read_policy::follower, .key = seat};
+  auto owner = call(node, lookup);
+  auto text_of = [](const auto& result) {
+    return result ? std::string{result->response.view()} : result.error().message;
+  };
+  std::cout << "order: " + text_of(sold) + "\nowner: " + text_of(owner) << std::endl;
 }
 
 void run(service& app) {

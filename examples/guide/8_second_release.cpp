@@ -86,7 +86,8 @@ KOMMANDER_DURABLE(wallet, deposit, charge, get_balance, second::get_points)
 
 /// Prints the response or the status, and throws unless it is the expected one.
 void expect(const std::string& step, const auto& response, const std::string& expected) {
-  auto found = response ? std::to_string(*response) : std::string{to_string(response.error().code)};
+  auto found =
+    response ? std::to_string(*response) : std::string{to_string(response.error().code)};
   std::cout << step << ": " << found << std::endl;
   testing::cluster::require(found == expected, "expected " + expected);
 }
@@ -95,7 +96,9 @@ int main() try {
   kommander::durable_options options;
   options.on_effect<mail>([](const mail&, const kommander::effect_info&) {});
   testing::durable_cluster<concert, wallet> shop{{}, options};
-  auto ann = [&](const auto& message) { return shop.call<second::wallet>("ann", message); };
+  auto ann = [&](const auto& message) {
+    return shop.call<second::wallet>("ann", message);
+  };
   expect("first release", ann(deposit{2000}), "2000");
   shop.install(1, testing::release_of<concert, second::wallet>(options));
   shop.move_leader(shop.partition_of<wallet>("ann"), 1);
@@ -113,7 +116,8 @@ int main() try {
   shop.install(testing::release_of<concert, third::wallet>(options));
   expect("third release", ann(deposit{1}), "501");
   auto without_wallets = shop.try_install(1, testing::release_of<concert>(options));
-  testing::cluster::require(!without_wallets, "a release that would orphan the wallets is rejected");
+  testing::cluster::require(!without_wallets,
+                            "a release that would orphan the wallets is rejected");
   shop.check_replicas();
 } catch (const std::exception& why) {
   std::cout << "failed: " << why.what() << std::endl;

@@ -1,4 +1,5 @@
-/// Chapter 9: the ticket shop as a service, with an option of its own, a real effect and an exit status.
+/// Chapter 9: the ticket shop as a service, with an option of its own, a real effect and
+/// an exit status.
 #include "tickets.hpp"
 
 #include <kommander/service.hpp>
@@ -22,10 +23,12 @@ void sync_to_disk(const std::filesystem::path& path) {
 }
 
 /// Syncs the mail to disk before returning. If this throws, the library retries the call.
-void write_ticket(const std::filesystem::path& directory, const mail& ticket, const kommander::effect_info& info) {
+void write_ticket(const std::filesystem::path& directory, const mail& ticket,
+                  const kommander::effect_info& info) {
   auto draft = directory / ("." + info.id);
   std::ofstream file{draft};
-  file << "To " << ticket.customer << ": " << info.actor.name << ", seat " << ticket.seat << "\n";
+  file << "To " << ticket.customer << ": " << info.actor.name << ", seat " << ticket.seat
+       << "\n";
   if (!file.flush())
     throw std::runtime_error{"cannot write into " + directory.string()
                              + ": create this directory, or change --mail-dir"};
@@ -43,4 +46,5 @@ void run(kommander::service& app) {
   app.serve();
 }
 
-KOMMANDER_MAIN(run, .options = {{"mail-dir", "DIRECTORY", "Spool directory of the mail server.", "mails"}})
+KOMMANDER_MAIN(run, .options = {{"mail-dir", "DIRECTORY",
+                                 "Spool directory of the mail server.", "mails"}})

@@ -1,4 +1,5 @@
-/// The actors of chapter 13: articles with three indexes, and the profiles of their authors.
+/// The actors of chapter 13: articles with three indexes, and the profiles of their
+/// authors.
 #pragma once
 
 #include <kommander/durable.hpp>

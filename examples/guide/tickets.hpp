@@ -1,4 +1,5 @@
-/// The actors of the ticket shop, from chapter 4 on. The service, its tests and its clients include this header.
+/// The actors of the ticket shop, from chapter 4 on. The service, its tests and its
+/// clients include this header.
 #pragma once
 
 #include <kommander/kommander.hpp>
@@ -100,10 +101,12 @@ struct concert {
 
   void on(const reserve& order, kommander::context& ctx) {
     require(order.seat >= 1 && order.seat <= 100, "seats are numbered 1 to 100");
-    require(order.seconds >= 1 && order.seconds <= 600, "a reservation lasts 1 to 600 seconds");
+    require(order.seconds >= 1 && order.seconds <= 600,
+            "a reservation lasts 1 to 600 seconds");
     require(!seats.contains(order.seat), "the seat is taken");
     seats.put(order.seat, {order.customer, "reserved"});
-    ctx.send_after(std::to_string(order.seat), std::chrono::seconds{order.seconds}, expire{order.seat});
+    ctx.send_after(std::to_string(order.seat), std::chrono::seconds{order.seconds},
+                   expire{order.seat});
   }
 
   void on(const expire& timer) {
