@@ -13,7 +13,7 @@ const declared_options command_line_options{
   {"check-schema", "FILE", "Schema file of the durable actors.", "", {}},
   {"update-schema", "FILE", "Schema file of the durable actors.", "", {}},
   {"help", "", "", "", {}, value_kind::flag},
-  {"long-help", "", "", "", {}, value_kind::flag},
+  {"help-all", "", "", "", {}, value_kind::flag},
   {"version", "", "", "", {}, value_kind::flag},
 };
 
@@ -62,6 +62,8 @@ void add_value(option_values& values, const std::string& name, value_kind kind, 
 std::string option_name_of(const std::string& argument, bool has_value) {
   if (argument == "-h") // the original's short form of --host
     return has_value ? "host" : "help";
+  if (argument == "--long-help") // CAF's name
+    return "help-all";
   if (argument == "-p")
     return "http-ports";
   if (!argument.starts_with("--"))
@@ -92,7 +94,7 @@ option_values read_command_line(const std::vector<std::string>& arguments, decla
       return next != arguments.end() && !next->starts_with("--") && *next != "-h" && *next != "-p";
     };
     auto name = option_name_of(argument, has_value());
-    if (name == "help" || name == "long-help" || name == "version")
+    if (name == "help" || name == "help-all" || name == "version")
       return {{name, {}}};
     const auto* option = find_in(original_options, name);
     option = option != nullptr ? option : find_declared(declared, name);
@@ -187,7 +189,7 @@ std::string no_such_option(const std::string& name, const declared_options& all,
     if (similar.empty() && name.starts_with(prefix))
       similar = similar_name(name.substr(prefix.size()), names);
   return "is not an option" + (similar.empty() ? "" : "; the closest match is " + dashes + similar)
-         + ". --help lists the common options, and --long-help lists all of them";
+         + ". --help lists the common options, and --help-all lists all of them";
 }
 
 option_values read_arguments(const std::vector<std::string>& arguments, const declared_options& declared,

@@ -293,7 +293,7 @@ std::string help_text(const std::string& program, const service_definition& defi
           + help_line("--config FILE", "File with one option per line: node-name = n1. The command line overrides it.")
           + help_line("--check", "Check the settings and the data directory of the stopped node, and exit.")
           + help_line("-h, --help", "Print the most common options, and exit.")
-          + help_line("--long-help", "Print all options, and exit.")
+          + help_line("--help-all", "Print all options, and exit.")
           + help_line("--version", "Print the version, and exit.");
   if (!definition.machine || definition.machine->name == "durable")
     text += help_line("--check-schema FILE", "Check the durable actors against a schema file, and exit.")
@@ -317,7 +317,7 @@ std::string settings_file(const service_definition& definition) {
     "# Settings of kommander-server, for its option --config. Each line is an option of the command line\n"
     "# without its dashes. A line with # in front shows the default. Changes need a restart.\n"
     "# Durations and sizes have units, like 5s and 256MiB. Paths are relative to this file's directory.\n"
-    "# The advanced settings come last. kommander-server --long-help explains them.\n";
+    "# The advanced settings come last. kommander-server --help-all explains them.\n";
   command_line line;
   options out;
   std::string group;

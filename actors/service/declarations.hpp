@@ -41,7 +41,7 @@ declared_options declare_settings(raft_config& raft);
 /// Returns all options allowed in a configuration file, ordered by group. They write into `line` and `out`.
 declared_options declare_all(command_line& line, options& out, const service_definition& definition);
 
-/// Returns the text of --long-help, or that of --help.
+/// Returns the text of --help-all, or that of --help.
 std::string help_text(const std::string& program, const service_definition& definition, bool is_long);
 
 } // namespace kommander::server

@@ -147,8 +147,8 @@ options parse(std::vector<std::string> arguments, const service_definition& defi
   options out;
   auto declared = declare_all(line, out, definition);
   auto values = read_arguments(arguments, declared, out.caf_arguments);
-  if (values.contains("help") || values.contains("long-help"))
-    throw early_exit{0, help_text(program, definition, values.contains("long-help"))};
+  if (values.contains("help") || values.contains("help-all"))
+    throw early_exit{0, help_text(program, definition, values.contains("help-all"))};
   if (values.contains("version"))
     throw early_exit{0, program + " "
                           + (definition.version.empty() ? "with Kommander " KOMMANDER_VERSION : definition.version)};

@@ -88,7 +88,7 @@ struct service_system_config : caf::actor_system_config {
     if (auto error = opts.caf_arguments.empty() ? caf::error{} : parse(opts.caf_arguments))
       reject("an option for CAF is unknown or invalid: " + to_string(error)
              + ". Options with a dot and --config-file are for CAF: use --config FILE for the node's settings, which "
-               "--long-help lists");
+               "--help-all lists");
   }
 };
 

@@ -26,7 +26,7 @@ function plain(text) {
 /^  / { sub(/^ */, ""); print plain($0); next }
 { print (in_text ? "" : ".PP\n") plain($0); in_text = 1 }'
 
-help=$("$program" --long-help 2>/dev/null || "$program" --help)
+help=$("$program" --help-all 2>/dev/null || "$program" --help)
 usage=$(printf '%s\n' "$help" | sed -n 's/^Usage: [^ ]* *//p')
 description=$(printf '%s\n' "$help" | sed -n 1p)
 printf '.TH "%s" "%s" "" "%s" "Kommander for CAF"\n' "$(printf '%s' "$name" | tr a-z A-Z)" "$section" "$("$program" --version)"

@@ -93,7 +93,7 @@ void write_node(cluster_directory& directory, const planned_node& node, const st
                          : "host = 0.0.0.0\n" + setting_line("advertised-host", node.host);
   auto home = "nodes/" + node.name;
   directory.write(home + "/server.conf",
-                  "# Settings of kommander-server. Its option --long-help lists all others.\n"
+                  "# Settings of kommander-server. Its option --help-all lists all others.\n"
                     + setting_line("cluster-id", directory.cluster) + setting_line("node-name", node.name) + membership
                     + "\n" + host_settings + setting_line("port", std::to_string(node.port))
                     + setting_line("client-port", std::to_string(node.client_port))

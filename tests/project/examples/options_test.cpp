@@ -48,7 +48,7 @@ std::set<std::string> matches(const std::string& text, const std::regex& form) {
 
 /// Checks that a string names no member of `raft_config`, and only options that exist or that the user has written.
 void check_names_in(const std::string& text, const std::vector<std::string>& arguments = {}) {
-  static const auto options = matches(help("--long-help"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"});
+  static const auto options = matches(help("--help-all"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"});
   static const std::regex option{"(--[a-z][a-z-]*)"}, word{R"(((?:security\.)?[a-z]+(?:_[a-z]+)+|security\.[a-z]+))"};
   for (const auto& name : matches(text, option))
     if (!options.contains(name) && std::ranges::none_of(arguments, [&](const auto& x) { return x.starts_with(name); }))
@@ -365,9 +365,9 @@ CAF_TEST(a switch is true or false and nothing else) {
 }
 
 CAF_TEST(help is not a failure and groups the options) {
-  auto short_help = help("--help"), long_help = help("--long-help");
-  CAF_CHECK(help("-h") == short_help);
-  for (const auto* part : {"--initial-members", "--credentials-file FILE", "--private-key FILE", "--long-help",
+  auto short_help = help("--help"), long_help = help("--help-all");
+  CAF_CHECK(help("-h") == short_help && help("--long-help") == long_help);
+  for (const auto* part : {"--initial-members", "--credentials-file FILE", "--private-key FILE", "--help-all",
                            "\nSecurity:\n", "Default: 256MiB."})
     CAF_CHECK_NOT_EQUAL(short_help.find(part), std::string::npos);
   for (const auto* part : {"\nTiming and limits:\n", "\nAdvanced: storage:\n", "--inflight-messages-max",
@@ -380,7 +380,7 @@ CAF_TEST(help is not a failure and groups the options) {
 }
 
 CAF_TEST(the help and the configuration file fit 100 columns and name only options) {
-  for (const auto& text : {help("--help"), help("--long-help"), server::settings_file(server_definition())}) {
+  for (const auto& text : {help("--help"), help("--help-all"), server::settings_file(server_definition())}) {
     std::istringstream lines{text};
     for (std::string line; std::getline(lines, line);) {
       CAF_CHECK(line.size() <= 100 && line.find("UINT") == std::string::npos && line.find('`') == std::string::npos);

@@ -97,7 +97,7 @@ const std::set<std::string>& our_names() {
         add_words(test::read_file(file.path()), names);
     for (const auto& setting : all_settings())
       names.emplace(setting.name);
-    for (const auto& option : found_in(response_to("--long-help"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"}))
+    for (const auto& option : found_in(response_to("--help-all"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"}))
       names.insert(option);
     return names;
   }();
