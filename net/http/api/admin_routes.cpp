@@ -167,9 +167,10 @@ api_response leave(const http_services& services, const api_request& request) {
   return change_members(services, leave_cluster(request.body.timeout(60s)));
 }
 
-constexpr builtin_route admin_route(std::string_view path, decltype(builtin_route::handler) handler,
-                                    std::string_view fields, std::string_view result, std::string_view summary) {
-  return {"POST", path, access_level::administer, handler_kind::change, handler, fields, result, summary};
+constexpr builtin_route admin_route(std::string_view id, std::string_view path,
+                                    decltype(builtin_route::handler) handler, std::string_view fields,
+                                    std::string_view result, std::string_view summary) {
+  return {id, "POST", path, access_level::administer, handler_kind::change, handler, fields, result, summary};
 }
 
 constexpr std::string_view timeout_field = "timeout_ms:number";
@@ -177,39 +178,44 @@ constexpr std::string_view factor_fields = "factor:number timeout_ms:number";
 constexpr std::string_view preference_fields = "node:text zone:text timeout_ms:number";
 
 constexpr builtin_route admin_table[] = {
-  admin_route("/v1/partitions", create,
+  admin_route("createPartition", "/v1/partitions", create,
               "id:number first:number last:number replication_factor:number timeout_ms:number", "Change",
               "Creates a partition"),
-  admin_route("/v1/partitions/{id}/remove", remove, "allow_unowned_range:flag force:flag timeout_ms:number", "Change",
-              "Removes a partition with its data"),
-  admin_route("/v1/partitions/{id}/split", split,
+  admin_route("removePartition", "/v1/partitions/{id}/remove", remove,
+              "allow_unowned_range:flag force:flag timeout_ms:number", "Change", "Removes a partition with its data"),
+  admin_route("splitPartition", "/v1/partitions/{id}/split", split,
               "boundary:number target:number unrouted:flag application_moves_data:flag timeout_ms:number", "Change",
               "Splits a partition"),
-  admin_route("/v1/partitions/{id}/merge", merge, "source:number application_moves_data:flag timeout_ms:number",
-              "Change", "Merges the source into this partition"),
-  admin_route("/v1/partitions/{id}/replication-factor", set_replication, factor_fields, "Change",
-              "Sets the number of replicas of a partition"),
-  admin_route("/v1/partitions/{id}/transfer", transfer, "target:text", "Done", "Transfers the leadership"),
-  admin_route("/v1/partitions/{id}/step-down", step_down_leader, "", "Done", "Makes this node step down as leader"),
-  admin_route("/v1/partitions/{id}/reseed", reseed_replica, timeout_field, "Done",
+  admin_route("mergePartitions", "/v1/partitions/{id}/merge", merge,
+              "source:number application_moves_data:flag timeout_ms:number", "Change",
+              "Merges the source into this partition"),
+  admin_route("setPartitionReplicationFactor", "/v1/partitions/{id}/replication-factor", set_replication, factor_fields,
+              "Change", "Sets the number of replicas of a partition"),
+  admin_route("transferLeadership", "/v1/partitions/{id}/transfer", transfer, "target:text", "Done",
+              "Transfers the leadership"),
+  admin_route("stepDown", "/v1/partitions/{id}/step-down", step_down_leader, "", "Done",
+              "Makes this node step down as leader"),
+  admin_route("reseedReplica", "/v1/partitions/{id}/reseed", reseed_replica, timeout_field, "Done",
               "Replaces the state of this replica by that of the leader"),
-  admin_route("/v1/partitions/{id}/preferred-leader", set_preference, preference_fields, "Change",
-              "Sets or clears the preferred leader of a partition"),
-  admin_route("/v1/preferred-leader", set_preference, preference_fields, "Change",
+  admin_route("setPartitionPreferredLeader", "/v1/partitions/{id}/preferred-leader", set_preference, preference_fields,
+              "Change", "Sets or clears the preferred leader of a partition"),
+  admin_route("setPreferredLeader", "/v1/preferred-leader", set_preference, preference_fields, "Change",
               "Sets or clears the preferred leader of all partitions"),
-  admin_route("/v1/replication-factor", set_replication, factor_fields, "Change",
+  admin_route("setReplicationFactor", "/v1/replication-factor", set_replication, factor_fields, "Change",
               "Sets the default replication factor"),
-  admin_route("/v1/operations/{id}/cancel", cancel, timeout_field, "Change", "Cancels a split or a merge"),
-  admin_route("/v1/members/{name}/remove", remove_member_by_name, timeout_field, "Done",
+  admin_route("cancelOperation", "/v1/operations/{id}/cancel", cancel, timeout_field, "Change",
+              "Cancels a split or a merge"),
+  admin_route("removeMember", "/v1/members/{name}/remove", remove_member_by_name, timeout_field, "Done",
               "Removes a member, and rejects its return"),
-  admin_route("/v1/members/{name}/admit", admit_member_by_name, timeout_field, "Done",
+  admin_route("admitMember", "/v1/members/{name}/admit", admit_member_by_name, timeout_field, "Done",
               "Lets a removed node join again"),
-  admin_route("/v1/members/{name}/drain", drain, timeout_field, "Done", "Transfers all leaderships of a member"),
-  admin_route("/v1/members/{name}/maintenance", set_maintenance, "on:flag timeout_ms:number", "Done",
+  admin_route("drainMember", "/v1/members/{name}/drain", drain, timeout_field, "Done",
+              "Transfers all leaderships of a member"),
+  admin_route("setMaintenance", "/v1/members/{name}/maintenance", set_maintenance, "on:flag timeout_ms:number", "Done",
               "Begins or ends the maintenance of a member"),
-  admin_route("/v1/erase", erase_deleted_data, "drop_results:flag timeout_ms:number", "Done",
+  admin_route("eraseDeletedData", "/v1/erase", erase_deleted_data, "drop_results:flag timeout_ms:number", "Done",
               "Erases deleted data from the files of all members"),
-  admin_route("/v1/leave", leave, timeout_field, "Done", "Removes this node from the cluster"),
+  admin_route("leaveCluster", "/v1/leave", leave, timeout_field, "Done", "Removes this node from the cluster"),
 };
 
 } // namespace

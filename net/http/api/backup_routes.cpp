@@ -510,10 +510,10 @@ api_response send_archive_log(const http_services& services, const api_request& 
 
 // -- the table --------------------------------------------------------------------------------------------------------
 
-constexpr builtin_route backup_route(std::string_view method, std::string_view path,
+constexpr builtin_route backup_route(std::string_view id, std::string_view method, std::string_view path,
                                      decltype(builtin_route::handler) handler, std::string_view fields,
                                      std::string_view result, std::string_view summary) {
-  return {method, path, access_level::administer, handler_kind::copy, handler, fields, result, summary, true};
+  return {id, method, path, access_level::administer, handler_kind::copy, handler, fields, result, summary, true};
 }
 
 constexpr builtin_route periodic(builtin_route route) {
@@ -522,9 +522,10 @@ constexpr builtin_route periodic(builtin_route route) {
 }
 
 constexpr builtin_route backup_table[] = {
-  backup_route("GET", "/v1/hold", open_hold, "", "text/plain",
+  backup_route("openHold", "GET", "/v1/hold", open_hold, "", "text/plain",
                "Opens a hold, which retains entries until the connection ends"),
-  {.method = "GET",
+  {.id = "downloadLog",
+   .method = "GET",
    .path = "/v1/partitions/{id}/log",
    .permission = access_level::read,
    .kind = handler_kind::copy,
@@ -533,17 +534,17 @@ constexpr builtin_route backup_table[] = {
    .result = "application/x-ndjson",
    .summary = "The committed entries, one in each line",
    .allows_backup = true},
-  backup_route("GET", "/v1/partitions/{id}/state", send_state, "hold:number salvage:number", "application/octet-stream",
-               "The state of a partition"),
-  backup_route("GET", "/v1/partitions/{id}/digest", show_digest, "at:number", "Digest",
+  backup_route("downloadState", "GET", "/v1/partitions/{id}/state", send_state, "hold:number salvage:number",
+               "application/octet-stream", "The state of a partition"),
+  backup_route("showDigest", "GET", "/v1/partitions/{id}/digest", show_digest, "at:number", "Digest",
                "Digests of the state after an entry"),
-  backup_route("POST", "/v1/backups", report_backup, "time_ms:number", "text/plain",
+  backup_route("reportBackup", "POST", "/v1/backups", report_backup, "time_ms:number", "text/plain",
                "Records the time of a complete backup for the metrics"),
-  backup_route("POST", "/v1/archives", open_archive, "name:text", "text/plain",
+  backup_route("openArchive", "POST", "/v1/archives", open_archive, "name:text", "text/plain",
                "Opens an archive, which retains entries for ten minutes"),
-  periodic(backup_route("POST", "/v1/archives/{name}", renew_archive, "positions:text time_ms:number", "text/plain",
-                        "Renews an archive, and releases the entries before its positions")),
-  periodic(backup_route("GET", "/v1/partitions/{id}/archives/{name}", send_archive_log,
+  periodic(backup_route("renewArchive", "POST", "/v1/archives/{name}", renew_archive, "positions:text time_ms:number",
+                        "text/plain", "Renews an archive, and releases the entries before its positions")),
+  periodic(backup_route("downloadArchiveLog", "GET", "/v1/partitions/{id}/archives/{name}", send_archive_log,
                         "from:number until:number follow:number", "application/x-ndjson",
                         "The committed entries, for an open archive")),
 };

@@ -125,29 +125,31 @@ constexpr std::string_view decision_fields = "ticket:text key:text expected_term
 constexpr std::string_view query_fields =
   "payload:text payload_base64:text policy:text key:text expected_term:number timeout_ms:number";
 
-constexpr builtin_route proposal_route(std::string_view path, decltype(builtin_route::handler) handler,
-                                       std::string_view fields, std::string_view result, std::string_view summary) {
-  return {"POST", path, access_level::write, handler_kind::nonblocking, handler, fields, result, summary};
+constexpr builtin_route proposal_route(std::string_view id, std::string_view path,
+                                       decltype(builtin_route::handler) handler, std::string_view fields,
+                                       std::string_view result, std::string_view summary) {
+  return {id, "POST", path, access_level::write, handler_kind::nonblocking, handler, fields, result, summary};
 }
 
-constexpr builtin_route query_route(std::string_view path, std::string_view summary) {
-  return {"POST",          path,   access_level::read, handler_kind::nonblocking, query_state_machine, query_fields,
-          "QueryResponse", summary};
+constexpr builtin_route query_route(std::string_view id, std::string_view path, std::string_view summary) {
+  return {id,           "POST",          path,   access_level::read, handler_kind::nonblocking, query_state_machine,
+          query_fields, "QueryResponse", summary};
 }
 
 constexpr builtin_route data_table[] = {
-  proposal_route("/v1/propose", propose_entries, proposal_fields, "Proposed", "Proposes entries for a key"),
-  proposal_route("/v1/commit", decide<commit_proposal>, decision_fields, "Proposed",
+  proposal_route("propose", "/v1/propose", propose_entries, proposal_fields, "Proposed", "Proposes entries for a key"),
+  proposal_route("commitProposal", "/v1/commit", decide<commit_proposal>, decision_fields, "Proposed",
                  "Commits a manual proposal for a key"),
-  proposal_route("/v1/rollback", decide<rollback_proposal>, decision_fields, "Proposed",
+  proposal_route("rollBackProposal", "/v1/rollback", decide<rollback_proposal>, decision_fields, "Proposed",
                  "Rolls a proposal for a key back"),
-  query_route("/v1/query", "Queries the state machine of a key"),
-  proposal_route("/v1/partitions/{id}/propose", propose_entries, proposal_fields, "Proposed", "Proposes entries"),
-  proposal_route("/v1/partitions/{id}/commit", decide<commit_proposal>, decision_fields, "Proposed",
-                 "Commits a manual proposal"),
-  proposal_route("/v1/partitions/{id}/rollback", decide<rollback_proposal>, decision_fields, "Proposed",
-                 "Rolls a proposal back"),
-  query_route("/v1/partitions/{id}/query", "Queries the state machine"),
+  query_route("query", "/v1/query", "Queries the state machine of a key"),
+  proposal_route("proposeToPartition", "/v1/partitions/{id}/propose", propose_entries, proposal_fields, "Proposed",
+                 "Proposes entries"),
+  proposal_route("commitPartitionProposal", "/v1/partitions/{id}/commit", decide<commit_proposal>, decision_fields,
+                 "Proposed", "Commits a manual proposal"),
+  proposal_route("rollBackPartitionProposal", "/v1/partitions/{id}/rollback", decide<rollback_proposal>,
+                 decision_fields, "Proposed", "Rolls a proposal back"),
+  query_route("queryPartition", "/v1/partitions/{id}/query", "Queries the state machine"),
 };
 
 } // namespace

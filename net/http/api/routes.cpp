@@ -96,7 +96,7 @@ json responses_of(const builtin_route& route) {
 }
 
 std::string description_of(const builtin_route& route) {
-  json result{{"summary", route.summary}, {"parameters", json::array()}};
+  json result{{"operationId", route.id}, {"summary", route.summary}, {"parameters", json::array()}};
   auto fields = schema_of_fields(route.fields);
   if (route.method == "POST")
     result["requestBody"]["content"]["application/json"]["schema"] = fields;

@@ -106,6 +106,7 @@ enum class handler_kind : std::uint8_t { nonblocking, liveness, readiness, view,
 
 /// Short form of an `http_route`.
 struct builtin_route {
+  std::string_view id; ///< The OpenAPI `operationId`, which names the function in a generated client.
   std::string_view method;
   std::string_view path;
   access_level permission;

@@ -527,9 +527,8 @@ CAF_TEST(each operation has its own name) {
   auto document = json::parse(request(1, "GET", "/openapi.json").text);
   for (const auto& path : document.at("paths").items())
     for (const auto& operation : path.value())
-      CAF_CHECK(!path.key().starts_with("/v1/actor")
-                || names.insert(operation.at("operationId").get<std::string>()).second);
-  CAF_CHECK(names.contains("account.deposit") && names.contains("showActor"));
+      CAF_CHECK(names.insert(operation.at("operationId").get<std::string>()).second);
+  CAF_CHECK(names.contains("account.deposit") && names.contains("showActor") && names.contains("splitPartition"));
 }
 
 CAF_TEST(each route needs its permission and a credential with prefixes gets only the counts) {
