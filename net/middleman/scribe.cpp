@@ -498,6 +498,14 @@ std::string scribe::rejection_reason(const caf::error& error) const {
 }
 
 std::string scribe::explain(const caf::error& error) const {
+  // The peer checks our certificate after its handshake, and then closes the connection without a reason.
+  if (channel_ && stream_.was_established()) {
+    auto [valid_from, valid_until] = limits_->channels->own_validity();
+    if (valid_until < 0)
+      return "the certificate of this process has expired: renew it, for example with kommanderctl init --renew";
+    if (valid_from > 0)
+      return "the certificate of this process is not valid yet: check the clocks of this machine and of its issuer";
+  }
   if (auto reason = rejection_reason(error); !reason.empty())
     return reason;
   if (error != caf::sec::disconnect_during_handshake)

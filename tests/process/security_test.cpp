@@ -12,6 +12,7 @@
 #include "net/security/credentials.hpp"
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/unit/net/cluster/security.hpp"
 
 using namespace process_test;
@@ -188,6 +189,26 @@ CAF_TEST(a server keeps its certificate instead of an expired or foreign one and
     servers.process(0).signal(SIGHUP);
     CAF_CHECK(logs("finding certificate_not_loaded has ended"));
     CAF_CHECK(logs("the certificate of this node expires soon"));
+  });
+}
+
+CAF_TEST(a client learns that its own certificate is not valid) {
+  certificate_office office;
+  with_cluster(with_certificates(office), [&](cluster& servers, client&) {
+    kommander::test::middleman_config config;
+    caf::actor_system system{config};
+    auto error_with = [&](int begin_hours, int end_hours) {
+      kommander::test::certificate_request request;
+      request.begin = std::chrono::hours{begin_hours};
+      request.end = std::chrono::hours{end_hours};
+      auto identity = servers.options().clients;
+      identity.security = office.for_client(request);
+      auto port = kommander::connect(system, servers.client_address(0), timeout, identity);
+      return port ? "" : port.error().message;
+    };
+    CAF_CHECK(contains(error_with(-2, -1), "the certificate of this process has expired"));
+    CAF_CHECK(contains(error_with(1, 2), "the certificate of this process is not valid yet"));
+    CAF_CHECK_EQUAL(error_with(-1, 1), "");
   });
 }
 

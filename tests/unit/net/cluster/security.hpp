@@ -33,8 +33,7 @@ public:
     return make(name, std::move(request));
   }
 
-  security_config for_client() const {
-    certificate_request request;
+  security_config for_client(certificate_request request = {}) const {
     request.subject = "a client";
     request.names = {"URI:kommander:client"};
     return write_settings(directory_.path(), "client", issue(request, &ca_), {&ca_});
