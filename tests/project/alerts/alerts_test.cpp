@@ -33,7 +33,7 @@ std::vector<std::string> dashboard_queries() {
   std::vector<std::string> result;
   auto dashboard = nlohmann::json::parse(project_file("examples/server/deploy/dashboard.json"));
   for (const auto& panel : dashboard["panels"])
-    for (const auto& target : panel["targets"])
+    for (const auto& target : panel.value("targets", nlohmann::json::array())) // a row has none
       result.push_back(target["expr"].get<std::string>());
   return result;
 }
@@ -88,6 +88,7 @@ CAF_TEST(Prometheus accepts each dashboard query) {
 CAF_TEST(the reference has each metric of the dashboard) {
   auto page = project_file("include/reference/metrics.md");
   for (const auto& query : dashboard_queries())
-    for (const auto& name : matches_in(query, R"((?:kommander_app_durable_)?(\w+?)(?:_bucket)?\{)"))
+    for (const auto& name :
+         matches_in(query, R"((?:kommander_app_durable_|kommander_app_transaction_)?(\w+?)(?:_bucket)?\{)"))
       CAF_CHECK_EQUAL(name == "up" || page.find("`" + name + "`") != std::string::npos ? "" : name, "");
 }
