@@ -23,6 +23,7 @@ nav:
   - Home:
       - README.md
       - examples/guide/alternatives.md
+      - include/reference/known-limits.md
       - .github/CHANGELOG.md
       - .github/SECURITY.md
   - Tutorial:
