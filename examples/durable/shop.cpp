@@ -42,7 +42,8 @@ void store_cart(const std::string& file, const cart_changed& x, const effect_inf
   constexpr auto sql = R"(
     CREATE TABLE IF NOT EXISTS carts(name TEXT PRIMARY KEY, sequence INTEGER, items TEXT);
     INSERT INTO carts VALUES(%Q, %lld, %Q) ON CONFLICT(name) DO UPDATE
-      SET sequence = excluded.sequence, items = excluded.items WHERE excluded.sequence > sequence)";
+      SET sequence = excluded.sequence, items = excluded.items
+      WHERE excluded.sequence > sequence)";
   auto items = nlohmann::json(x.items).dump(-1, ' ', false,
                                             nlohmann::json::error_handler_t::replace);
   auto* query = sqlite3_mprintf(sql, call.actor.name.c_str(),
