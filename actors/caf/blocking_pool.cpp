@@ -161,8 +161,10 @@ private:
   void serve(runner& self) {
     for (;;) {
       std::unique_lock lock{mutex_};
-      if (self.is_abandoned)
-        return void(abandoned_.remove_if([&](const runner& each) { return &each == &self; }));
+      if (self.is_abandoned) {
+        abandoned_.remove_if([&](const runner& each) { return &each == &self; });
+        return;
+      }
       self.wakeup.wait(lock, [&] { return self.job || is_finished_; });
       if (!self.job)
         return;

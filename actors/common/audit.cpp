@@ -37,8 +37,10 @@ void audit_trail::reject(access_port port, const caller& sender, bool is_authent
   std::unique_lock guard{mutex_};
   ++(is_authenticated ? rejection_counts_[port].forbidden : rejection_counts_[port].unknown);
   auto& next_allowed = next_log_allowed_at_.try_emplace(is_authenticated, now).first->second;
-  if (next_allowed > now + (rejection_burst - 1) * interval)
-    return void(++suppressed_lines_);
+  if (next_allowed > now + (rejection_burst - 1) * interval) {
+    ++suppressed_lines_;
+    return;
+  }
   next_allowed = std::max(next_allowed, now) + interval;
   auto skipped = std::exchange(suppressed_lines_, 0);
   guard.unlock();

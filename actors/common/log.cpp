@@ -76,8 +76,10 @@ public:
 
   void add(std::shared_ptr<spdlog::logger> to, const spdlog::details::log_msg& line) {
     std::scoped_lock guard{mutex_};
-    if (is_closed_ || waiting_.size() == deferred_lines_max)
-      return void(++lost_);
+    if (is_closed_ || waiting_.size() == deferred_lines_max) {
+      ++lost_;
+      return;
+    }
     if (!has_thread_) {
       std::thread{[this] { deliver_all(); }}.detach();
       has_thread_ = true;

@@ -234,12 +234,16 @@ private:
 
   /// Under load, even a healthy follower lacks the latest entries. A second round shows whether it reaches them.
   void respond(diagnosis_caller caller, cluster_facts& facts) {
-    if (caller.request.without.empty())
-      return void(caller.promise.deliver(latest_diagnosis_));
+    if (caller.request.without.empty()) {
+      caller.promise.deliver(latest_diagnosis_);
+      return;
+    }
     facts.previous_commits = caller.previous_commits ? *caller.previous_commits : commit_indexes{};
     auto found = diagnose(facts, caller.request);
-    if (found.without.safe || caller.previous_commits)
-      return void(caller.promise.deliver(std::move(found)));
+    if (found.without.safe || caller.previous_commits) {
+      caller.promise.deliver(std::move(found));
+      return;
+    }
     caller.previous_commits = std::make_shared<const commit_indexes>(commit_indexes_of(facts));
     if (recheck_callers_.empty())
       delayed_send(this, catch_up_timeout, diagnosis_recheck{});

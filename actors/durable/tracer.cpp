@@ -69,8 +69,10 @@ span_ptr tracer::begin(trace_context& trace, span_kind kind, const durable_id& a
 
 void tracer::finish(span_ptr span) {
   span->end = std::max(span->start, std::chrono::system_clock::now());
-  if (!has_thread_)
-    return void(try_export({*span}));
+  if (!has_thread_) {
+    try_export({*span});
+    return;
+  }
   std::scoped_lock lock{mutex_};
   if (!is_closed_)
     queue_.push_back(std::move(span));
@@ -116,11 +118,14 @@ void tracer::run() {
 }
 
 bool tracer::try_export(const std::vector<trace_span>& spans) try {
-  return sink_(spans), true;
+  sink_(spans);
+  return true;
 } catch (const std::exception& error) {
-  return record_loss(spans.size(), error.what()), false;
+  record_loss(spans.size(), error.what());
+  return false;
 } catch (...) {
-  return record_loss(spans.size(), "the sink has thrown an exception of an unknown type"), false;
+  record_loss(spans.size(), "the sink has thrown an exception of an unknown type");
+  return false;
 }
 
 void tracer::record_loss(std::size_t count, std::string_view reason) {

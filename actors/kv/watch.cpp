@@ -218,8 +218,10 @@ struct running_watch {
   }
 
   void unregister() {
-    if (!std::exchange(is_parked, false))
-      return void(feed->readers.erase({next, id}));
+    if (!std::exchange(is_parked, false)) {
+      feed->readers.erase({next, id});
+      return;
+    }
     feed->parked.erase({request.prefix, id});
     if (--feed->parked_prefix_lengths[request.prefix.size()] == 0)
       feed->parked_prefix_lengths.erase(request.prefix.size());
@@ -452,8 +454,10 @@ private:
   bool assign_live_feed(running_watch& watch) {
     if (watch.live_feed == nullptr) {
       auto found = live_feed_of(watch);
-      if (!found)
-        return fail(watch, found.error()), false;
+      if (!found) {
+        fail(watch, found.error());
+        return false;
+      }
       watch.live_feed = *found;
     }
     return !watch.live_feed->base.empty();
@@ -471,8 +475,10 @@ private:
                                        "watch from now on, and list the keys again"});
       return false;
     }
-    if (watch.resume_from && !watch.resume_from->covers(live.parsed_position_before(low), watch.keys))
-      return lagging_watches_.insert(watch.id), false;
+    if (watch.resume_from && !watch.resume_from->covers(live.parsed_position_before(low), watch.keys)) {
+      lagging_watches_.insert(watch.id);
+      return false;
+    }
     for (auto high = live.end(); low < high;)
       if (auto middle = high - (high - low) / 2;
           watch.resume_from->covers(live.parsed_position_before(middle), watch.keys))
@@ -487,8 +493,11 @@ private:
     if (watch.is_busy || watch.is_parked || (watch.feed == nullptr && !assign_feed(watch)))
       return;
     const auto& feed = *watch.feed;
-    if (watch.updates_sent == 0)
-      return feed.is_confirmed ? notify(watch, {}) : void();
+    if (watch.updates_sent == 0) {
+      if (feed.is_confirmed)
+        notify(watch, {});
+      return;
+    }
     logged_events found;
     std::size_t size = 0;
     auto next = watch.next;

@@ -330,13 +330,14 @@ void hosted_replicas::finish_restart(partition_id id, const std::string& failure
     return;
   auto promise = found.mapped().promise;
   auto running = partitions_.find(id);
-  if (!failure.empty() || running == partitions_.end())
-    return void(
-      promise.deliver(operation_result{status::errored, "partition " + to_string(id) + " cannot start again: "
-                                                          + (!failure.empty()           ? failure
-                                                             : hosting_.should_host(id) ? leadership_.failure(id)
-                                                                                        : "it leaves this node")
-                                                          + ". Correct this, and restart the node"}));
+  if (!failure.empty() || running == partitions_.end()) {
+    promise.deliver(operation_result{status::errored, "partition " + to_string(id) + " cannot start again: "
+                                                        + (!failure.empty()           ? failure
+                                                           : hosting_.should_host(id) ? leadership_.failure(id)
+                                                                                      : "it leaves this node")
+                                                        + ". Correct this, and restart the node"});
+    return;
+  }
   leadership_.update(id, {}, node_.now()); // clears the failure
   publish_routes();
   detail::send_request(*node_.actor, caf::actor_cast<caf::strong_actor_ptr>(running->second.actor),

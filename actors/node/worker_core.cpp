@@ -86,8 +86,10 @@ void worker_core::reconcile(worker_id id, time_point now) {
   owner.due.erase(id.partition);
   workers_to_tick_.erase(id);
   if (worker.state == phase::waiting || worker.state == phase::finished) {
-    if (!is_led)
-      return void(owner.slots.erase(id.partition));
+    if (!is_led) {
+      owner.slots.erase(id.partition);
+      return;
+    }
     if (led->second != worker.scope)
       worker = slot{led->second};
   }

@@ -75,8 +75,10 @@ public:
       auto at = part.back().index;
       auto has_checkpoint = part.back().kind == entry_kind::checkpoint;
       machine_.delivery.push(std::move(part));
-      if (const auto* broken = machine_.state().broken_invariant())
-        return void(replica_.expect(false, broken)); // before a capture can persist it
+      if (const auto* broken = machine_.state().broken_invariant()) {
+        replica_.expect(false, broken); // before a capture can persist it
+        return;
+      }
       if (has_checkpoint)
         compaction_.add_checkpoint(at);
       if (has_checkpoint || (compaction_.wants_capture() && !replica_.core().log().splits_proposal(at)))

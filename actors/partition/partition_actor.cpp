@@ -479,8 +479,10 @@ private:
   void try_quiesce() {
     if (replica_.is_sleeping() || election_prompted_at_)
       return;
-    if (!replica_.is_running())
-      return void(replica_.sleep());
+    if (!replica_.is_running()) {
+      replica_.sleep();
+      return;
+    }
     if (!may_quiesce() || storage_.persist_delivered_index(machine_.delivery.handled()) || !replica_.sleep())
       return;
     release_memory();

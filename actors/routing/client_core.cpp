@@ -488,8 +488,10 @@ void client_core::pump(partition_id id, partition_queue& queue) {
   drop_completed(queue.retries);
   drop_completed(queue.new_writes);
   while (!(queue.retries.empty() && queue.new_writes.empty())) {
-    if (auto backoff_end = std::max(queue.not_before, queue.throttled_until); now_ < backoff_end)
-      return void(partition_backoffs_.emplace(backoff_end, id));
+    if (auto backoff_end = std::max(queue.not_before, queue.throttled_until); now_ < backoff_end) {
+      partition_backoffs_.emplace(backoff_end, id);
+      return;
+    }
     if (queue.in_flight >= window_of(queue) || queue.in_flight_bytes >= options_.in_flight_bytes_max)
       return;
     auto& numbers = queue.retries.empty() ? queue.new_writes : queue.retries;

@@ -49,8 +49,10 @@ status_listener::behavior_type await_readiness(status_listener::pointer self, ca
     auto seen = self->make_response_promise<status_seen>();
     auto on_diagnosis = [=](const diagnosis& found) mutable {
       seen.deliver(status_seen{});
-      if (!found.is_ready())
-        return void(notify("STATUS=Not ready: " + escaped(blocker_in(found))));
+      if (!found.is_ready()) {
+        notify("STATUS=Not ready: " + escaped(blocker_in(found)));
+        return;
+      }
       notify("READY=1\nSTATUS=The node has joined, and its replicas have caught up");
       self->quit();
     };

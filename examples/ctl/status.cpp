@@ -363,7 +363,10 @@ void show_settings(const options& opts) {
 void show_metrics(const options& opts) {
   session cluster{opts.connection};
   auto response = check("request for the metrics", cluster.ask(chosen_node(cluster, opts.node), get_metrics{}));
-  opts.json ? screen{}.write_json({{"metrics", response.text}}) : void(std::cout << response.text);
+  if (opts.json)
+    screen{}.write_json({{"metrics", response.text}});
+  else
+    std::cout << response.text;
 }
 
 } // namespace ctl

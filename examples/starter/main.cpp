@@ -18,7 +18,9 @@ std::size_t append_to(char* data, std::size_t, std::size_t size, void* body) noe
 
 std::string url_encoded(const std::string& text) {
   std::unique_ptr<char, decltype(&curl_free)> encoded{curl_easy_escape(nullptr, text.c_str(), 0), curl_free};
-  return encoded ? encoded.get() : throw std::bad_alloc{};
+  if (!encoded)
+    throw std::bad_alloc{};
+  return encoded.get();
 }
 
 /// Runs on a thread pool, so it may block. Every attempt has the same `call.id`, by which the provider must deduplicate.

@@ -42,7 +42,7 @@ public:
       case 1: return install();
       case 2: return drop();
       case 3: return log_.reopen();
-      case 4: return void(log_.kill());
+      case 4: log_.kill(); return;
       default: return write_group();
     }
   }

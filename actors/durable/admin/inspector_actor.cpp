@@ -326,8 +326,11 @@ private:
 
   void poll_next_leader(const std::shared_ptr<type_repair>& state) {
     auto is_type_known = !state->is_committed && state->known.contains(state->request.actor.type);
-    if (state->unpolled.empty() || is_type_known || clock().now() >= state->end)
-      return --state->pollers == 0 ? on_leaders_polled(state) : void();
+    if (state->unpolled.empty() || is_type_known || clock().now() >= state->end) {
+      if (--state->pollers == 0)
+        on_leaders_polled(state);
+      return;
+    }
     auto keys = state->unpolled.front();
     state->unpolled.pop_front();
     query_types(keys.first, clock().now() + leader_poll_timeout, [this, state, keys](failure_or<types_response> types) {

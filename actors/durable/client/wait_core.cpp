@@ -360,8 +360,10 @@ void wait_core::on_poll_response(const change_poll& sent, const failure_or<bytes
   }
   // After a split, only the poll's own key may be unreachable. The reads find out, and also report a permanent error.
   auto is_lost = list ? list->is_lost : own.failures > 1;
-  if (!is_lost && !(own.actors.empty() && own.cancelled.empty()))
-    return void(polls_.emplace(now, sent.token));
+  if (!is_lost && !(own.actors.empty() && own.cancelled.empty())) {
+    polls_.emplace(now, sent.token);
+    return;
+  }
   for (const auto& actor : own.actors) {
     auto& state = actors_.at(actor);
     state.token = 0;

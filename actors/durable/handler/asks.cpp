@@ -94,16 +94,22 @@ void actor_batch::recheck_ask(const std::string& name) {
     auto read = waiting.continuation.value_or(waiting.message);
     auto result =
       is_read({read}) ? run_handler(history_source::actor, read, asker) : actor_response{status::unknown_fields};
-    if (result.code == status::not_yet)
-      return stored.deadline ? rows_.change({name, stored.value}) : void();
+    if (result.code == status::not_yet) {
+      if (stored.deadline)
+        rows_.change({name, stored.value});
+      return;
+    }
     if (result.code == status::unknown_fields)
       context_.counters->record_unknown_request(
         context_.partition, describe_actor(asker) + " waits for the read " + read.type + " at "
                               + describe_actor(rows_.actor()) + ", which the leader's release cannot run");
     outcome = to_outcome(result);
     // Once the message is applied, a bug must not look like a rejection, or the asker would compensate for it.
-    if (is_blocked(result) || (outcome.is_bug && waiting.continuation))
-      return stored.deadline > now() ? void() : rows_.put(name, *stored.value, now() + blocked_ask_backoff);
+    if (is_blocked(result) || (outcome.is_bug && waiting.continuation)) {
+      if (!stored.deadline || *stored.deadline <= now())
+        rows_.put(name, *stored.value, now() + blocked_ask_backoff);
+      return;
+    }
   }
   remove_waiting_ask(name);
   outcome.is_applied = waiting.continuation && outcome.kind != handler_kind::completed;

@@ -35,8 +35,10 @@ void actor_batch::add_dead_letter(dead_letter content) {
 
 actor_response actor_batch::retry_dead_letter(const std::string& name, dead_letter dead) {
   trace_scope traced{handlers_.trace(), dead.trace};
-  if (try_emit_again(dead))
-    return rows_.erase(name), actor_response{};
+  if (try_emit_again(dead)) {
+    rows_.erase(name);
+    return {};
+  }
   last_dead_letter_reason_.reset();
   if (!dead.outcome) {
     if (dead.first_number == 0 && dead.receiver == rows_.actor())

@@ -100,8 +100,8 @@ failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
     return failure{status::not_found,
                    describe_actor(input.actor) + " has neither a state nor any work; check its name"};
   switch (input.kind) {
-    case repair_kind::suspend: return suspend({input.actor, {}, now(), operator_reason(input.reason)}), repair_result{};
-    case repair_kind::resume: return resume(), repair_result{};
+    case repair_kind::suspend: suspend({input.actor, {}, now(), operator_reason(input.reason)}); return repair_result{};
+    case repair_kind::resume: resume(); return repair_result{};
     case repair_kind::set:
     case repair_kind::destroy: return replace_state(*type, input);
     case repair_kind::send: return send_as_operator(*type, input);

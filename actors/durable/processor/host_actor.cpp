@@ -130,8 +130,10 @@ private:
   void query_partition_time() {
     query reading{.payload = bytes::copy(time_query), .policy = read_policy::local, .forward = false};
     request_checked(*this, worker_.log, reading, [this](const failure_or<query_result>& found) {
-      if (!found)
-        return void(delayed_send(this, time_query_backoff, retry_time_query{}));
+      if (!found) {
+        delayed_send(this, time_query_backoff, retry_time_query{});
+        return;
+      }
       auto time = decode<partition_time>(found->response).value();
       if (!core_)
         start_core(*log_clock_, time.steady);
@@ -148,7 +150,9 @@ private:
     services_ = std::make_shared<node_services>(node_services{resources_->store, clock});
     auto node = [weak = std::weak_ptr{services_}] {
       auto services = weak.lock();
-      return services ? services : throw run_aborted{"the host has stopped"};
+      if (!services)
+        throw run_aborted{"the host has stopped"};
+      return services;
     };
     host_context context{worker_.partition, worker_.keys.value_or(hash_range{}), resources_->handler_app,
                          resources_->counters};

@@ -87,8 +87,10 @@ void subscriptions::acknowledge(session& of, std::uint64_t count) {
 
 void subscriptions::on_poll(task_id task, const change_poll& poll) {
   auto found = sessions_.find(poll.client_id);
-  if (found == sessions_.end() || found->second.token != poll.token)
-    return void(io_.output.responses.emplace_back(task, encode(change_list{.is_lost = true})));
+  if (found == sessions_.end() || found->second.token != poll.token) {
+    io_.output.responses.emplace_back(task, encode(change_list{.is_lost = true}));
+    return;
+  }
   auto& own = found->second;
   if (own.poll != 0)
     respond(own);
@@ -138,7 +140,10 @@ void subscriptions::flush() {
       auto& [client, each] = *next++;
       if (each.poll != 0 && (each.due <= now || !each.changed.empty()))
         respond(each);
-      each.due <= now ? close(client) : void(earliest = std::min(earliest, each.due));
+      if (each.due <= now)
+        close(client);
+      else
+        earliest = std::min(earliest, each.due);
     }
     check_at_ = earliest;
   }

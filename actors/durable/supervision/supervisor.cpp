@@ -201,7 +201,10 @@ void supervisor::on_reported(const incident& reported, bool is_committed) {
   std::scoped_lock lock{mutex_};
   auto found =
     std::ranges::find_if(pending_, [&](const auto& each) { return each.is_in_flight && each.content == reported; });
-  is_committed ? void(pending_.erase(found)) : void(found->is_in_flight = false);
+  if (is_committed)
+    pending_.erase(found);
+  else
+    found->is_in_flight = false;
 }
 
 void supervisor::stop() {

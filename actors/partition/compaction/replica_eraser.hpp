@@ -121,8 +121,10 @@ private:
     blocker_ = "its state machine has not persisted entry " + to_string(state.index())
                + ": it must report a durable index, or the application must propose a checkpoint";
     // Without snapshots, a compacted log could never serve a new replica. Only the application may accept that.
-    if (!machine_.handles.full && !state.last_delivered() && !state.checkpoint())
-      return void(stage_ = state.tickets() == ticket_table{} ? stage::done : stage::capture);
+    if (!machine_.handles.full && !state.last_delivered() && !state.checkpoint()) {
+      stage_ = state.tickets() == ticket_table{} ? stage::done : stage::capture;
+      return;
+    }
     if (machine_.delivery.is_ahead() || replica_.core().log().splits_proposal(state.index()))
       return;
     if (!resolve_results())
@@ -133,8 +135,10 @@ private:
 
   void compact() {
     auto& plan = compactor_.plan;
-    if (plan.continue_erasure())
-      return void(stage_ = stage::results);
+    if (plan.continue_erasure()) {
+      stage_ = stage::results;
+      return;
+    }
     compactor_.after_delivery();
     if (plan.record_index() < plan.erasure_index())
       return ask_store({}, stage::log);
@@ -146,16 +150,20 @@ private:
   }
 
   void ask_store(log_index results_kept, stage next) {
-    if (!machine_.handles.store)
-      return void(stage_ = next);
+    if (!machine_.handles.store) {
+      stage_ = next;
+      return;
+    }
     is_waiting_ = true;
     auto on_response = [this, next, erasure = compactor_.plan.erasure_index()](const erasure_readiness& reply) {
       is_waiting_ = false;
       if (stage_ == stage::rows)
         note_survivors(reply);
       propose_redactions(reply.redactions);
-      if (!reply.blocker.empty())
-        return void(blocker_ = reply.blocker);
+      if (!reply.blocker.empty()) {
+        blocker_ = reply.blocker;
+        return;
+      }
       stage_ = next;
       if (next == stage::log && erasure == compactor_.plan.erasure_index()
           && !machine_.halted()) // it is the same state

@@ -560,8 +560,10 @@ void connection::read_socket() {
 }
 
 void connection::receive(std::span<const char> wire) {
-  if (!port_.parts.tls || is_handshake_offloaded_)
-    return void(input_.append(wire.data(), wire.size()));
+  if (!port_.parts.tls || is_handshake_offloaded_) {
+    input_.append(wire.data(), wire.size());
+    return;
+  }
   if (!sent_server_hello_)
     return run_handshake(wire);
   channel_bytes plain;
