@@ -343,6 +343,8 @@ void cluster::end() {
   }
   caf::anon_send_exit(std::exchange(client_, {}), caf::exit_reason::kill);
   scheduler.settle();
+  // An actor that waits for a retry ends only after its timer, and the system's destructor would wait for it forever.
+  scheduler.run_until([this] { return system->registry().running() == 0; }, 1min);
   system.reset();
 }
 

@@ -185,6 +185,17 @@ CAF_TEST(a type has a limited number of indexes with distinct names) {
   CAF_CHECK(says(durable::schema_of(types, {}), "names tags twice"));
 }
 
+CAF_TEST(a cluster ends while a query waits for its retry) {
+  testing::pending_ptr<failure_or<actor_page>> open;
+  {
+    inspected_cluster x{without_indexes(), {}};
+    open = x.run_async(x.client(1).find(by_tag("t")));
+    x.run_for(2s);
+    CAF_REQUIRE(!open->done());
+  }
+  CAF_CHECK(open->done() && !*open->value);
+}
+
 CAF_TEST(a standalone actor enforces the limits of its indexes) {
   testing::standalone_actor<item> alone;
   CAF_CHECK(says(alone.call(put{{{std::string(1015, 't')}}}), "in the index by_tag"));
