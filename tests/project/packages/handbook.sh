@@ -125,7 +125,7 @@ done
 await '^HTTP/1.. 403' "$(request 1 /v1/settings "$ledger/clients/prometheus/token")" 9
 operation=$checkout/examples/server/deploy
 for name in $(grep -oh 'kommander_[a-z_]*' "$operation/alerts.yml" "$operation/dashboard.json" | sort -u); do
-  case $name in kommander_actor_* | kommander_app_durable_*) continue ;; esac # this server has no actors
+  case $name in kommander_actor_* | kommander_app_durable_* | kommander_app_transaction_*) continue ;; esac # this server has no actors
   grep -q "^$name[{ ]" "$work"/metrics-? || { echo "/metrics has no $name"; exit 1; }
 done
 if command -v promtool >/dev/null; then
