@@ -31,6 +31,30 @@ KOMMANDER_FIELDS(seat_ticket, event, number)
 KOMMANDER_DURABLE(seat_ticket, take_seat)
 KOMMANDER_UNIQUE(seat_ticket, by_seat, event, number)
 
+enum class pitch : std::uint8_t { none, north };
+KOMMANDER_ENUM(pitch, none, north)
+
+struct book_pitch {
+  std::optional<std::int64_t> number = {};
+  ref<member> host = {};
+  pitch place = {};
+  std::chrono::sys_seconds start = {};
+};
+KOMMANDER_FIELDS(book_pitch, number, host, place, start)
+
+struct booking {
+  book_pitch own;
+
+  void on(const book_pitch& order) {
+    own = order;
+  }
+};
+KOMMANDER_FIELDS(booking, own)
+KOMMANDER_DURABLE(booking, book_pitch)
+KOMMANDER_UNIQUE(booking, by_number, own.number)
+KOMMANDER_UNIQUE(booking, by_host, own.host)
+KOMMANDER_UNIQUE(booking, by_slot, own.place, own.start)
+
 /// Each of three partitions has one replica, on a node of its own.
 struct club {
   inspected_cluster x;
@@ -223,6 +247,21 @@ CAF_TEST(an actor has a limited number of values) {
   must(store("ann", many));
   many.handles.emplace_back("one more");
   CAF_CHECK(says(store("ann", many), "at least 33 entries, but the maximum is 32"));
+}
+
+CAF_TEST(an empty optional or ref is exempt and an enum or a time never is) {
+  x.install(testing::release_of<member, booking>());
+  auto at = [](int seconds) { return std::chrono::sys_seconds{std::chrono::seconds{seconds}}; };
+  auto book = [&](const char* name, const book_pitch& order) { return x.call<booking>(name, order); };
+  must(book("default", {}));
+  CAF_CHECK(says(book("other", {}), "by_slot"));
+  must(book("full", {0, {"ann"}, pitch::north, at(0)}));
+  CAF_CHECK(says(book("other", {.number = 0, .start = at(1)}), "by_number"));
+  CAF_CHECK(says(book("other", {.host = {"ann"}, .start = at(1)}), "by_host"));
+  must(book("other", {.start = at(1)}));
+  CAF_CHECK(must(x.run(x.client().lookup(by_number, 0))) == "full");
+  CAF_CHECK(must(x.run(x.client().lookup(by_host, ref<member>{"ann"}))) == "full");
+  CAF_CHECK(must(x.run(x.client().lookup(by_slot, pitch::none, at(1)))) == "other");
 }
 
 CAF_TEST(a key is exempt only if all its strings are empty) {
