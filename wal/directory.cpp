@@ -84,13 +84,13 @@ failure_or<std::string> log_directory_of(const std::string& data_dir) {
   if (data_dir.empty())
     return unusable_directory(data_dir, "the path is empty");
   if (!detect_adapter(data_dir).empty())
-    return unusable_directory(
-      data_dir, "it has the files of a log or a store itself, but these belong into its directories 'log' and "
-                "'store'. Name the directory above them, or an empty one");
+    return unusable_directory(data_dir,
+                              "it has the files of a log or a store itself, but these belong in its directories 'log' "
+                              "and 'store'. Name the directory above them, or an empty one");
   std::error_code ignored;
   if (fs::exists(fs::path{data_dir} / "restoring", ignored)) // see kommanderctl backup restore
     return unusable_directory(
-      data_dir, "a restore into it still runs, or was interrupted. In that case empty it, and restore again");
+      data_dir, "a restore into it is still running, or was interrupted. In that case empty it, and restore again");
   auto directory = (fs::path{data_dir} / "log").string();
   if (fs::is_symlink(directory, ignored) && fs::status(directory, ignored).type() == fs::file_type::not_found)
     return unusable_directory(data_dir, "its 'log' is a link to " + fs::read_symlink(directory, ignored).string()
@@ -139,7 +139,7 @@ failure_or<directory_lock> directory_lock::acquire(const std::string& path) {
     return directory_lock{file};
   auto reason = errno;
   ::close(file);
-  return unusable_directory(path, std::string{"it is locked, most likely by another process that runs on it ("}
+  return unusable_directory(path, std::string{"it is locked, most likely by another process that is using it ("}
                                     + std::strerror(reason) + ")");
 }
 

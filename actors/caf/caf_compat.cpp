@@ -46,14 +46,14 @@ failure_or<done> may_block(std::string_view function, std::string_view instead) 
     auto name = "`" + std::string{function} + "`";
     if (auto allowed = may_send(name); !allowed)
       return allowed;
-    return invalid_argument(name + " would block the state machine, and with it the partition; leave it to a worker");
+    return invalid_argument(name + " would block the state machine, and with it the partition; do that in a worker");
   }
   if (!is_shared_thread)
     return done{};
   return invalid_argument("`" + std::string{function}
                           + "` would block a CAF thread that all actors share. In an actor or an event handler, "
                           + (instead.empty() ? "" : std::string{instead} + ", or ")
-                          + "leave it to an ordinary thread or to an actor spawned with caf::detached");
+                          + "move it to an ordinary thread or to an actor spawned with caf::detached");
 }
 
 caf::error reject_message(const caf::scheduled_actor& self, const caf::message& content) {
@@ -125,7 +125,7 @@ std::optional<std::string> exception_message(const caf::error& response) {
 }
 
 void log_thrown(const std::exception_ptr& exception) {
-  component_logger("actors")->error("a state machine has thrown: {}", message_of_exception(exception));
+  component_logger("actors")->error("a state machine threw: {}", message_of_exception(exception));
 }
 
 bool has_ended(const caf::strong_actor_ptr& actor) {

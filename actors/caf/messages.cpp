@@ -15,7 +15,7 @@ hlc_timestamp hybrid_clock::now() const noexcept {
 
 failure_or<done> hybrid_clock::advance(const hlc_timestamp& seen) const {
   if (!shared_)
-    return invalid_argument("this hybrid_clock belongs to no node; ask a node with get_clock");
+    return invalid_argument("this hybrid_clock does not belong to a node; obtain one with get_clock");
   auto at = local_time(steady_->now());
   return shared_->push(seen, shared_->wall_clock(at), at);
 }
@@ -216,14 +216,14 @@ caf::error error_of(const failure& error) {
 
 failure failure_of(const caf::error& error) {
   if (error == caf::sec::request_timeout)
-    return {status::proposal_timeout, "the node has not responded in time; the outcome is unknown"};
+    return {status::proposal_timeout, "the node did not respond in time; the outcome is unknown"};
   if (error == caf::sec::unexpected_message)
     return {
       status::unauthorized,
       "the node does not accept this request from another process: net/permissions.md lists the requests of clients"};
   if (!cafx::is_status_error(error))
-    return {status::replication_failed, "the node does not run, or has ended, or its connection is closed, for example "
-                                        "after a request above the limit of its client port"};
+    return {status::replication_failed, "the node is not running or its connection is closed, for example after a "
+                                        "request that exceeded the limit of its client port"};
   const auto& reason = error.context();
   if (reason.match_elements<std::string, std::int64_t>())
     return {static_cast<status>(error.code()), reason.get_as<std::string>(0),
@@ -231,7 +231,7 @@ failure failure_of(const caf::error& error) {
   return {static_cast<status>(error.code()),
           reason.match_elements<std::string>()
             ? reason.get_as<std::string>(0)
-            : "the request has failed on the node: " + std::string{to_string(static_cast<status>(error.code()))}};
+            : "the request failed on the node: " + std::string{to_string(static_cast<status>(error.code()))}};
 }
 
 /// Ranks the statuses in a batch. The worst one becomes the status of the batch.
@@ -261,7 +261,7 @@ failure failure_of(const propose_batch_result& batch) {
     error.code = status::partly_applied; // retrying the whole batch would apply the others twice
   error.message += " (entry " + std::to_string(worst - all.begin() + 1) + " of " + std::to_string(all.size()) + "; "
                    + std::to_string(std::ranges::count(all, status::success, &propose_result::code))
-                   + " of them have succeeded, and call_unchecked returns the result of each)";
+                   + " of them succeeded, and call_unchecked returns the result of each)";
   return error;
 }
 

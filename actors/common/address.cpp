@@ -104,7 +104,7 @@ failure_or<named_node> parse_member(std::string_view text) {
   auto name = std::string{text.substr(0, at)};
   if (std::ranges::any_of(name, is_blank))
     return failure{status::invalid_argument,
-                   "\"" + std::string{text} + "\" has a blank in its name, \"" + name + "\": remove it"};
+                   "\"" + std::string{text} + "\" has a space in its name, \"" + name + "\": remove it"};
   auto number = parse_number(name).value_or(0);
   auto id = number != 0 ? raft_id{number} : derive_node_id(name);
   return named_node{std::move(name), {id, std::move(*address)}};

@@ -37,12 +37,13 @@ std::string validate_table(const metric_table& table, std::set<std::string>& met
     return "it has more than " + std::to_string(application_report::columns_max) + " columns";
   if (!is_valid_metric_name(table.name) || !is_valid_metric_name(table.label) || table.label == "node"
       || !std::ranges::all_of(table.columns, is_valid_metric_name, &metric_column::name))
-    return "each name needs 1 to 64 letters, digits and underscores, and a letter first, and no label is \"node\"";
+    return "each name needs 1 to 64 letters, digits and underscores, starting with a letter, and no label may be "
+           "\"node\"";
   if (!metrics.insert(table.name).second)
     return "an earlier table has the same name";
   for (const auto& column : table.columns)
     if (!metrics.insert(metric_name_of(table, column)).second)
-      return "the metric " + metric_name_of(table, column) + " exists twice";
+      return "the metric " + metric_name_of(table, column) + " is defined twice";
   return {};
 }
 

@@ -82,7 +82,7 @@ void audit_trail::set_credentials_problem(const std::string& file, std::string t
   auto changed = std::exchange(credential_problems_[file], text) != text;
   guard.unlock();
   if (changed)
-    log_->error("the earlier credentials stay in use: {}", text);
+    log_->error("the previous credentials stay in use: {}", text);
 }
 
 std::string audit_trail::credentials_digest() const {

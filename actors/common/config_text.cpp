@@ -72,9 +72,9 @@ failure_or<std::string> parse_config_value(std::string_view text) {
   if (value.starts_with('"') || value.starts_with('\'')) {
     auto end = value.find(value.front(), 1);
     if (end == std::string_view::npos)
-      return invalid_argument("has a quote that does not end in its line: add the second quote");
+      return invalid_argument("has an unterminated quote: add the closing quote");
     if (auto rest = trim_blanks(value.substr(end + 1)); !rest.empty() && !rest.starts_with('#'))
-      return invalid_argument("has text after its quotes: put the whole value in one pair of quotes");
+      return invalid_argument("has text after its closing quote: put the whole value in one pair of quotes");
     value = value.substr(1, end - 1);
   } else {
     value = trim_blanks(text.substr(0, std::min(text.find(" #"), text.find("\t#"))));
@@ -180,7 +180,7 @@ failure_or<std::vector<config_line>> read_config_file(const std::string& path) {
     const auto* setting = find_setting(line.name); // it may have two names
     for (const auto& earlier : lines)
       if (earlier.name == line.name || (setting != nullptr && setting == find_setting(earlier.name)))
-        return line.rejection("is also set in line " + std::to_string(earlier.number) + ": remove one of the lines");
+        return line.rejection("is also set on line " + std::to_string(earlier.number) + ": remove one of the lines");
     lines.push_back(std::move(line));
   }
   return lines;

@@ -137,7 +137,7 @@ bool diagnosis::has_application_outage() const noexcept {
 
 static std::string tolerance_text(std::uint32_t failures) {
   if (failures == 0)
-    return "The next failure of a node can stop the writes.";
+    return "One more node failure can stop writes.";
   return failures == 1 ? "Any one node may fail." : "Any " + std::to_string(failures) + " nodes may fail.";
 }
 
@@ -162,13 +162,13 @@ cluster_summary summarize(const diagnosis& judged) {
   result.unavailable = stopped.size();
   auto is_problem = [](const finding& x) { return x.severity != finding_severity::notice; };
   if (judged.partitions.empty()) {
-    result.headline = "This node is in no running cluster.";
+    result.headline = "This node is not part of a running cluster.";
     result.tolerance = "The node does not know its members yet.";
   } else if (!stopped.empty()) {
     result.state = serves_application ? cluster_state::partly_down : cluster_state::down;
     result.headline = serves_application ? "P" + partitions_text(stopped).substr(1)
                                              + (stopped.size() == 1 ? " takes no writes." : " take no writes.")
-                                         : "The cluster takes no writes.";
+                                         : "The cluster is not accepting writes.";
     result.tolerance = "Writes fail already.";
   } else {
     auto is_well = result.degraded == 0 && std::ranges::none_of(judged.findings, is_problem);

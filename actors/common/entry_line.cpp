@@ -79,7 +79,7 @@ bool is_json_within_limits(std::string_view text, std::size_t depth_max, std::si
 
 failure_or<entry> parse_entry_line(std::string_view line) {
   if (!is_json_within_limits(line, 4, 256))
-    return invalid_argument("the line is not an entry in JSON: it has too many values");
+    return invalid_argument("the line is not a valid JSON entry: it has too many values");
   try {
     auto from = nlohmann::json::parse(line);
     entry result;
@@ -107,7 +107,7 @@ failure_or<entry> parse_entry_line(std::string_view line) {
     result.steady_time = time_span{steady};
     return result;
   } catch (const std::exception& e) {
-    return invalid_argument("the line is not an entry in JSON: " + std::string{e.what()}.substr(0, 200));
+    return invalid_argument("the line is not a valid JSON entry: " + std::string{e.what()}.substr(0, 200));
   }
 }
 

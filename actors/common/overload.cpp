@@ -126,7 +126,7 @@ std::chrono::milliseconds overload_gate::retry_after() const noexcept {
 
 std::string overload_gate::explain(const std::string& subject) const {
   return subject + " is overloaded: it serves about " + std::to_string(static_cast<std::uint64_t>(rate_))
-         + " requests a second, and gets more; retry the request after " + std::to_string(retry_after().count())
+         + " requests per second, but receives more; retry the request after " + std::to_string(retry_after().count())
          + " ms, and send fewer at a time";
 }
 

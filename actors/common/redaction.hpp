@@ -16,8 +16,8 @@ inline problem_details problem_details_for(const caller& x) noexcept {
   return x.may_inspect() && !x.is_limited() ? problem_details::shown : problem_details::redacted;
 }
 
-inline constexpr auto redacted_remedy =
-  "For the details, read a node's log, or use a credential that administers or has the grant inspect without limits.";
+inline constexpr auto redacted_remedy = "For the details, read a node's log, or use a credential with the permission "
+                                        "administer or the grant inspect without limits.";
 
 inline constexpr auto redacted_restart_reason = "the node needs a restart; the details need the grant inspect";
 

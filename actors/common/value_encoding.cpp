@@ -66,7 +66,7 @@ void value_writer::put_text(std::string_view value) {
 void value_writer::begin_struct(const char* type, std::size_t fields) {
   if (++depth_ > depth_max)
     throw std::length_error{"cannot encode " + std::string{type} + ": the value has more than "
-                            + std::to_string(depth_max) + " structs within each other; store its parts in a list"};
+                            + std::to_string(depth_max) + " nested structs; store its parts in a list"};
   put_unsigned(fields);
 }
 
@@ -89,7 +89,7 @@ void value_writer::sort_elements(const std::vector<std::size_t>& starts) {
 bytes value_writer::finish() {
   if (memory_ > elements_memory_max(out_.size()))
     throw std::length_error{"cannot encode the value: " + too_much_memory(memory_, out_.size())
-                            + "; divide it, or leave out the empty elements"};
+                            + "; split it, or leave out the empty elements"};
   return bytes{std::move(out_)};
 }
 
@@ -157,7 +157,7 @@ std::string_view value_reader::get_text() {
 std::size_t value_reader::begin_struct(const char* type) {
   at = {type, nullptr, at.depth + 1};
   if (at.depth > depth_max)
-    fail("more than " + std::to_string(depth_max) + " structs are within each other");
+    fail("more than " + std::to_string(depth_max) + " structs are nested");
   return get_count();
 }
 
@@ -169,7 +169,7 @@ void value_reader::expect_known(const char* what, std::uint64_t found, std::size
   fail(status::unknown_fields,
        "the data have " + std::string{what} + " " + std::to_string(found) + ", but this release knows only "
          + std::to_string(known),
-       "a newer release of the application has written them, so upgrade this one");
+       "a newer release of the application wrote them, so upgrade this one");
 }
 
 void value_reader::fail_unlisted_number(const char* type, const std::string& number) {

@@ -95,7 +95,7 @@ change_result describe(const operation_info& operation, const partition_map& map
       result.code = status::pending;
       result.reason =
         "operation " + to_string(operation.id) + " is still in phase " + std::string{to_string(operation.phase)}
-        + (operation.reason.empty() ? "" : " (" + operation.reason + ")") + "; await_operation waits for its end";
+        + (operation.reason.empty() ? "" : " (" + operation.reason + ")") + "; use await_operation to wait for it";
       break;
   }
   return result;
@@ -301,7 +301,7 @@ private:
     if (map && map->find(change.operation) == nullptr && !map->operations.empty()
         && map->operations.back().id > change.operation)
       return change_failure(status::proposal_not_found,
-                            "operation " + to_string(change.operation) + " is unknown, or has ended long ago");
+                            "operation " + to_string(change.operation) + " is unknown, or ended long ago");
     request_sender from{current_sender()};
     auto promise = make_response_promise<change_promise>();
     wait({promise, change.operation, true, now() + bounded(change.timeout), from});
@@ -352,7 +352,7 @@ private:
     stalls_.tick(now());
     auto work = stalls_.work_of(node);
     if (!work)
-      return {status::member_not_found, {}, name_of(node) + " is no member here", 0, 0};
+      return {status::member_not_found, {}, name_of(node) + " is not a member of this cluster", 0, 0};
     auto all = members_.progress();
     auto found = std::ranges::find(all, node, &learner_progress::node);
     auto learner = found != all.end() ? *found : learner_progress{};

@@ -139,7 +139,7 @@ stall_monitor::stall stall_monitor::group_stall(partition_id id, const group& tr
 stall_monitor::stall stall_monitor::learner_stall(const member_info& member) const {
   stall result{roles_.at(member.id).second};
   if (suspects(view_, member.id))
-    result.cause = "the node does not respond. Start it, or remove it";
+    result.cause = "the node is not responding. Start it, or remove it";
   for (const auto& [id, tracked] : groups_)
     if (!tracked.is_placed)
       result.add(group_stall(id, tracked, member.id));
@@ -167,8 +167,8 @@ stall_monitor::stall stall_monitor::replica_stall(const member_info& member) con
     if (std::ranges::none_of(partition.placement.replicas, is_former))
       continue;
     const auto* operation = map_->running_at(partition.id);
-    auto reason = operation != nullptr ? "operation " + to_string(operation->id) + " must end first"
-                                       : "a majority of its replicas and another voter must run";
+    auto reason = operation != nullptr ? "operation " + to_string(operation->id) + " must finish first"
+                                       : "a majority of its replicas and another voter must be running";
     result.add(
       {{}, partition.id, {}, "the replica of partition " + to_string(partition.id) + " cannot move: " + reason});
   }

@@ -19,12 +19,12 @@ std::string pluralize(std::string text, bool is_one) {
 /// Returns why the local node cannot serve, regardless of its replicas.
 std::string node_blocker(const cluster_view& view) {
   if (!view.facts.map.roster.version)
-    return "this node is in no cluster yet: it waits for other members, which its log names";
+    return "this node is not in a cluster yet: it is waiting for other members, which its log lists";
   const auto* member = view.facts.map.roster.find(view.self());
   if (member == nullptr || member->role == member_role::leaving)
-    return "this node leaves its cluster, or is no member of it";
+    return "this node is leaving its cluster, or is not a member of it";
   if (member->role == member_role::learner)
-    return member->read_only ? "this node catches up" : "this node catches up, and does not vote yet";
+    return member->read_only ? "this node catches up" : "this node is catching up, and does not vote yet";
   const auto* status = view.status_of(view.self());
   if (status != nullptr && status->superseded)
     return "this process runs on an old copy of its disk";

@@ -102,7 +102,7 @@ private:
     if (waiting_callers_.size() + recheck_callers_.size() + (round_ ? round_->callers.size() : 0)
         >= diagnosis_callers_max)
       return error_of({status::proposal_queue_full, std::to_string(diagnosis_callers_max)
-                                                      + " callers wait for a diagnosis already; ask again later"});
+                                                      + " callers are already waiting for a diagnosis; retry later"});
     auto promise = make_response_promise<caf::typed_response_promise<diagnosis>>();
     waiting_callers_.push_back({promise, request});
     continue_rounds();
@@ -214,7 +214,8 @@ private:
     auto round = std::move(*round_);
     round_.reset();
     if (!round.facts.statuses.contains(round.facts.members.self.id)) { // too many status requests are pending
-      reject(round.callers, {status::proposal_queue_full, "this node is too busy to report its state; ask again"});
+      reject(round.callers,
+             {status::proposal_queue_full, "this node is too busy to report its state; retry the request"});
       return continue_rounds();
     }
     auto found = diagnose(round.facts);

@@ -79,7 +79,7 @@ failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std
       }
       if (steady_clock::now() > deadline)
         return failure{status::proposal_timeout,
-                       fmt::format("{} still leads {} of the partitions: {}. Follow the findings, and drain it again",
+                       fmt::format("{} still leads {} of the partitions: {}. Resolve the findings, and drain it again",
                                    member_text(members->roster, member), remaining, cause)};
       auto target = choose_successor(partition, *members, tallies);
       if (!target)

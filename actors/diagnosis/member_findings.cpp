@@ -27,33 +27,33 @@ void check_liveness(const cluster_view& view, const member_info& member, finding
   auto health = view.health_of(member.id);
   if (member.maintenance)
     out.add(member_in_maintenance, member.id,
-            name + " is in maintenance, so it takes no leaders. It "
+            name + " is in maintenance, so it does not take on leadership. It "
               + (view.is_alive(member.id) ? "runs." : "is down."),
             "When the work is done: kommanderctl member maintenance off " + name);
   if (member.read_only
       && (health == member_health::empty || (health == member_health::up && member.role == member_role::learner)))
-    return out.add(member_joining, member.id, name + " catches up as a read-only member.",
-                   "Wait. No other node waits for it.");
+    return out.add(member_joining, member.id, name + " is catching up as a read-only member.",
+                   "Wait. No other node depends on it.");
   if (health == member_health::empty)
-    return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
-                   "Keep it running. It returns by itself when a majority of the voters runs with their disks. If most "
-                   "disks are lost, stop it, and see: kommanderctl backup salvage --help. If you have restored a "
-                   "backup there, stop the nodes of this old cluster");
+    return out.add(member_empty, member.id, name + " is running with an empty disk, and does not vote yet.",
+                   "Keep it running. It rejoins automatically once a majority of the voters is running with intact "
+                   "disks. If most disks are lost, stop it, and see: kommanderctl backup salvage --help. If you have "
+                   "restored a backup there, stop the nodes of this old cluster");
   if (health == member_health::up && member.role == member_role::learner)
-    return out.add(member_joining, member.id, name + " catches up, and does not vote yet.",
+    return out.add(member_joining, member.id, name + " is catching up, and does not vote yet.",
                    "Wait. Before you stop another node: kommanderctl member can-stop NODE");
   if (health == member_health::up || member.maintenance)
     return;
   if (health == member_health::silent)
     return out.add(member_silent, member.id, name + " does not respond to " + view.name_of(view.self()) + " in time.",
-                   "Look at its load and at the network. It counts as down if it responds to no member.");
+                   "Check its load and the network. It counts as down once no member gets a response from it.");
   if (!view.are_disconnected(view.self(), member.id))
-    return out.add(member_down, member.id, name + " is down or hangs: its connection is open, but it does not respond.",
-                   "Look at its process, its load and the network to " + to_string(member.address) + ".");
+    return out.add(member_down, member.id, name + " is down or hung: its connection is open, but it does not respond.",
+                   "Check its process, its load and the network to " + to_string(member.address) + ".");
   // Do not suggest wiping the node while a partition without a majority may need its data.
   auto may_replace = std::ranges::all_of(view.partitions, &partition_view::has_majority);
-  out.add(member_down, member.id, name + " is down, or the network to it is.",
-          "If it runs, read its log, and check the network and the firewalls to " + to_string(member.address)
+  out.add(member_down, member.id, name + " is down or unreachable.",
+          "If it is running, read its log, and check the network and the firewalls to " + to_string(member.address)
             + ". Otherwise start it again."
             + (may_replace ? " If its disk is lost, start it with empty directories." : ""));
 }
@@ -62,7 +62,7 @@ void check_liveness(const cluster_view& view, const member_info& member, finding
 void check_links(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {
   for (const auto& rejection : status.rejections)
     out.add(connection_refused, node, sentence(rejection),
-            "Correct this cause first. For TLS, check the certificates of both nodes, their dates and their CAs.");
+            "Fix this cause first. For TLS, check the certificates of both nodes, their dates and their CAs.");
   for (auto peer : status.disconnected) {
     const auto* other = view.status_of(peer);
     if (!view.is_alive(peer) || view.facts.map.roster.find(node) == nullptr)
@@ -90,7 +90,8 @@ std::string store_remedy(const cluster_view& view, raft_id node) {
     return partition.votes(node) && std::ranges::all_of(partition.voters, has_failed);
   });
   if (stranded == view.partitions.end())
-    return "Check its disk, and keep the other nodes running. The node rebuilds the store by itself as soon as it can";
+    return "Check its disk, and keep the other nodes running. The node rebuilds the store automatically as soon as it "
+           "can";
   if (stranded->voters.size() == 1)
     return "It has the only copy of a partition. Copy its data directory, and restart it. If the error returns, "
            "restore a backup";
@@ -119,8 +120,8 @@ void check_disk_health(const std::string& name, raft_id node, const node_status&
     out.add(disk_full, node,
             sentence("The disk of " + name
                      + " is full, so partitions that need it reject proposals: " + status.disk_shortage),
-            "Delete keys, actors or other files there, or enlarge the disk. Never delete files of the node. It "
-            "continues by itself.");
+            "Delete keys, actors or other files there, or enlarge the disk. Never delete the node's own files. It "
+            "recovers automatically.");
   else if (is_near_limit(used, status.disk_bytes))
     out.add(disk_near_limit, node,
             fmt::format("The disk of {} has only {} of {} left.", name, mebibytes(status.disk_free_bytes),
@@ -130,8 +131,9 @@ void check_disk_health(const std::string& name, raft_id node, const node_status&
 
 void check_process(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
   if (status.superseded)
-    out.add(member_superseded, node, "This process of " + name + " runs on an old copy of its disk, and takes no part.",
-            "End it. If it is the only process of " + name + ", delete its log and its state, and start it again.");
+    out.add(member_superseded, node,
+            "This process of " + name + " is running on an old copy of its disk, and does not participate.",
+            "Stop it. If it is the only process of " + name + ", delete its log and its state, and start it again.");
   if (is_near_limit(status.descriptors, status.descriptors_max))
     out.add(descriptors_near_limit, node,
             fmt::format("{} uses {} of {} file descriptors.", name, status.descriptors, status.descriptors_max),
@@ -158,7 +160,7 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
             "Correct the files, and send SIGHUP to the server. Do this before a restart, which would use these files.");
   for (const auto& problem : status.worker_problems)
     out.add(worker_failing, node, problem.partition, "{has|have} a problem on " + name + ": " + sentence(problem.text),
-            "Correct this cause in the application. The node restarts a crashed worker with exponential backoff.");
+            "Fix the cause in the application. The node restarts a crashed worker with exponential backoff.");
   for (const auto& resize : status.blocked_resizes)
     out.add(resize_blocked, {}, resize.partition, sentence(resize.text), resize.remedy);
   for (const auto& work : status.stalled)
@@ -166,8 +168,8 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
       out.add(operation_stalled, work.node,
               fmt::format("No progress for {} s: {}", work.stalled_for / std::chrono::seconds{1}, sentence(work.cause)),
               work.operation
-                ? "Correct this cause, or end it: kommanderctl partition cancel " + to_string(work.operation)
-                : "Correct this cause. The work then continues by itself.");
+                ? "Fix the cause, or cancel the operation: kommanderctl partition cancel " + to_string(work.operation)
+                : "Fix the cause. The work then resumes automatically.");
 }
 
 /// Each node reads its own file, so a revocation that misses a node would otherwise go unnoticed.
@@ -176,7 +178,7 @@ void check_credential_files(const cluster_view& view, finding_list& out) {
   for (const auto& [node, status] : view.facts.statuses) {
     if (!status.credentials_problem.empty())
       out.add(credentials_rejected, node,
-              sentence(view.name_of(node) + " still uses its earlier credentials: " + status.credentials_problem),
+              sentence(view.name_of(node) + " still uses its previous credentials: " + status.credentials_problem),
               "Correct the credentials file there. Until then, a revoked credential still works at this node.");
     if (!status.credentials_digest.empty())
       groups[status.credentials_digest].push_back(node);
@@ -219,7 +221,7 @@ void check_finalized(const partition_map& map, finding_list& out) {
   if (std::ranges::all_of(map.roster.members, has_same_release)
       && (first.format > map.format || first.machine_version > map.machine_version))
     out.add(upgrade_not_finalized, {},
-            "All members run the new release, but its new features wait, so that you can still roll back.",
+            "All members run the new release, but its new features stay disabled, so that you can still roll back.",
             "When you want to keep this release: kommanderctl upgrade finalize");
 }
 
@@ -311,7 +313,7 @@ void check_roster_limits(const cluster_view& view, finding_list& out) {
       "Merge or remove partitions. At the limit, none can be created or split.");
   check_upgrade(
     view, &member_info::format, out, [](auto) { return std::string{"the older release"}; },
-    "Install the new release there. Its new features wait for that.");
+    "Install the new release there. Its new features stay disabled until then.");
   check_upgrade(
     view, &member_info::machine_version, out,
     [&](auto newest) {
@@ -330,7 +332,7 @@ void diagnose_members(const cluster_view& view, finding_list& out) {
   if (const auto* own = view.status_of(view.self()); own != nullptr && !roster.version)
     out.add(
       no_cluster, view.self(),
-      view.name_of(view.self()) + " is in no running cluster yet"
+      view.name_of(view.self()) + " is not part of a running cluster yet"
         + (own->disconnected.empty() ? "." : ": it has no connection to " + view.names_of(own->disconnected) + "."),
       "A new cluster needs all its initial members, and an existing one a majority. The log of the node names the "
       "missing ones.");

@@ -40,7 +40,7 @@ void report_lost_majority(const cluster_view& view, const partition_view& partit
   for (auto voter : partition.all_voters())
     if (view.health_of(voter) == member_health::down)
       down.push_back(voter);
-  std::string text = "{has|have} no majority and {takes|take} no writes: ";
+  std::string text = "{has|have} no majority and {accepts|accept} no writes: ";
   if (down.empty())
     return out.add(finding_code::no_majority, {}, partition.id, text + "too many disks are empty.",
                    lost_disks_remedy(view));
@@ -60,12 +60,13 @@ void report_missing_leader(const cluster_view& view, const partition_view& parti
            && (status == nullptr || (status->votes && !status->quarantined));
   });
   if (can_elect)
-    out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader, although a majority of the voters runs.",
-            "Wait: an election takes some seconds. If it fails, see the other findings and the logs of the nodes.");
+    out.add(finding_code::no_leader, {}, partition.id,
+            "{has|have} no leader, although a majority of the voters is running.",
+            "Wait: an election takes a few seconds. If it fails, see the other findings and the logs of the nodes.");
   else
     out.add(finding_code::no_leader, {}, partition.id,
             "{has|have} no leader: " + view.describe_unavailable_voters(partition) + ".",
-            "Start the missing nodes, and correct what the other findings name, but empty no further node. If too few "
+            "Start the missing nodes, and resolve the other findings, but do not wipe any more nodes. If too few "
             "replicas can be repaired, continue from the intact ones: kommanderctl backup salvage --help");
 }
 
@@ -87,13 +88,13 @@ bool check_stalled_writes(const cluster_view& view, const partition_view& partit
   else if (has_hung_disk(*leader_status))
     cause = "the leader's disk does not respond, and no other replica has taken over";
   else if (leader_status->applied < leader_status->commit)
-    cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
+    cause = "the leader " + view.name_of(partition.leader) + " is not applying the committed entries";
   else if (partition.id && leader_status->load.machine_stalled)
     cause = "the leader's state machine does not respond, and no other replica has taken over";
   else if (cause = view.describe_unavailable_voters(partition); cause.empty())
     cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader);
   out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
-          "Correct what the other findings name for these nodes.");
+          "Resolve the other findings for these nodes.");
   return true;
 }
 
@@ -104,18 +105,18 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
   if (view.are_disconnected(partition.leader, peer.peer))
     return {"it has no connection to the leader " + view.name_of(partition.leader), "Repair the network between them."};
   if (auto reason = view.unavailable_reason(partition, peer.peer); !reason.empty())
-    return {"the node " + reason, "Correct what the other findings and the log of this node name."};
+    return {"the node " + reason, "Resolve the other findings, and the errors in this node's log."};
   if (status != nullptr && status->quarantined)
     return {"the replica is quarantined", "See the finding about its quarantine."};
   if (!peer.problem.empty())
-    return {peer.problem, "Correct this cause. The logs of this node and of the leader have the details."};
+    return {peer.problem, "Fix the cause. The logs of this node and of the leader have the details."};
   if (peer.state == catch_up_state::saturated || (status != nullptr && status->load.disk_stalled))
-    return {"its disk does not complete the writes", "Free the disk of other work, or replace it."};
+    return {"its disk is not completing writes", "Take other load off the disk, or replace it."};
   if (peer.snapshot == snapshot_progress::waiting)
-    return {"the leader has not begun its snapshot", "Look at the state machine of the leader."};
+    return {"the leader has not started its snapshot", "Check the leader's state machine."};
   if (peer.snapshot == snapshot_progress::sending)
-    return {"its snapshot does not advance", "Look at the state machines of this node and of the leader."};
-  return {"the entries of the leader " + view.name_of(partition.leader) + " do not arrive",
+    return {"its snapshot is making no progress", "Check the state machines of this node and the leader."};
+  return {"the entries of the leader " + view.name_of(partition.leader) + " are not arriving",
           "Check whether the network between them loses large packets (MTU), or is overloaded."};
 }
 
@@ -143,7 +144,7 @@ bool check_followers(const cluster_view& view, const partition_view& partition, 
     } else if (peer.snapshot != snapshot_progress::none || partition.is_behind(peer.peer)) {
       out.add(finding_code::replica_behind, peer.peer, partition.id,
               where
-                + (peer.snapshot != snapshot_progress::none ? "{is|are} behind, and the leader sends a snapshot."
+                + (peer.snapshot != snapshot_progress::none ? "{is|are} behind, and the leader is sending a snapshot."
                                                             : "{is|are} more than 10 s behind the leader."),
               "Wait until it has caught up. If the lag grows, its disk, network or state machine is too slow.");
     } else {
@@ -200,11 +201,11 @@ stall_cause cause_of(compaction_blocker blocker) {
       return {"the state machine reports no durable index, and there is no new checkpoint",
               "Let the state machine report its durable index, or propose checkpoints. Until then, the log grows."};
     case compaction_blocker::machine_lags:
-      return {"the durable index of the state machine does not advance", "Look at the state machine and its disk."};
+      return {"the durable index of the state machine is not advancing", "Check the state machine and its disk."};
     case compaction_blocker::hold:
-      return {"an actor or a reader retains the entries", "End that reader or backup, or send release for the hold."};
+      return {"an actor or a reader retains the entries", "Stop that reader or backup, or send release for the hold."};
     case compaction_blocker::write_failed:
-      return {"the write of the compaction fails", "Look at the disk. The log of the node names the error."};
+      return {"the compaction cannot be written", "Check the disk. The error is in the node's log."};
     default: return {}; // retention for followers has a byte limit, and a stalled follower has its own finding
   }
 }
@@ -217,33 +218,33 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
     return; // `store_failed` has the cause and the remedy
   if (replica.reseeding)
     return out.add(finding_code::replica_behind, node, id,
-                   where + " {is|are} in a reseed, and {waits|wait} for the leader's state.",
-                   "Wait for its end. A restart of this node ends it, and the replica then keeps its old state.");
+                   where + " {is|are} being reseeded, and {is|are} waiting for the leader's state.",
+                   "Wait for it to finish. Restarting this node cancels it, and the replica then keeps its old state.");
   if (!replica.failure.empty())
     return out.add(finding_code::replica_stopped, node, id,
                    "{has|have} stopped " + where + ": " + strip_partition_id(replica.failure, id),
                    view.status_of(node)->disk_full
-                     ? "Free space on its disk. It then continues by itself."
-                     : "If this names no other remedy: correct the cause, and start the node again. If other replicas "
+                     ? "Free space on its disk. It then resumes automatically."
+                     : "Unless the error gives another remedy, fix the cause and restart the node. If other replicas "
                        "work, take their state: kommanderctl partition reseed "
                          + view.name_of(node) + " PARTITION");
   auto is_disk_full = view.status_of(node)->disk_full;
   if (has_hung_disk(replica) && !is_disk_full) // the state machine is not at fault
     return out.add(finding_code::disk_slow, node, id,
                    where + ": a disk does not respond, so the node avoids leadership.",
-                   "Check the disks of its log and its store. Its log output names the operation that hangs. It "
-                   "continues by itself when the disk responds.");
+                   "Check the disks of its log and its store. Its log output names the operation that hangs. The node "
+                   "recovers automatically once the disk responds.");
   if (replica.load.disk_stalled && !is_disk_full)
     out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",
-            "Free the disk of other work, or replace it.");
+            "Take other load off the disk, or replace it.");
   if (replica.load.machine_stalled && !is_disk_full)
     out.add(finding_code::machine_stalled, node, id, where + ": the state machine does not respond.",
-            "Look for slow or blocked code in its handlers, and at its disk.");
+            "Check its disk, and look for slow or blocking code in its handlers.");
   else if (replica.stalled_for >= stall_threshold && replica.applied < replica.commit)
     out.add(finding_code::replica_stalled, node, id,
             where + " {has|have} applied nothing for 30 s: "
               + (is_disk_full ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
-            "The log of this node names the error.");
+            "The error is in this node's log.");
   if (replica.quarantined)
     out.add(
       finding_code::replica_quarantined, node, id,
@@ -256,7 +257,7 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
   if (replica.role == raft_role::leader && is_near_limit(replica.counted_sessions, counted_sessions_max))
     out.add(finding_code::sessions_near_limit, {}, id,
             "{has|have} used 80 % of the " + std::to_string(counted_sessions_max) + " sessions that count from 1.",
-            "Use the client, or begin the sequence of a session at the present time in microseconds since 1970. These "
+            "Use the client, or begin the sequence of a session at the current time in microseconds since 1970. These "
             "sessions end an hour after their last request.");
   if (auto cause = cause_of(replica.compaction);
       replica.compaction_stalled_for >= stall_threshold && !cause.text.empty())

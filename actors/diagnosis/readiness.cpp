@@ -194,15 +194,15 @@ std::string readiness_blocker(const cluster_view& view, const partition_view& pa
   if (status != nullptr && !status->failure.empty())
     return "has stopped: " + status->failure;
   if (status != nullptr && status->load.disk_stalled && status->load.machine_stalled)
-    return "waits for a disk that does not respond";
+    return "is waiting for an unresponsive disk";
   if (!partition.leader)
-    return "has no leader: a majority of its replicas must run";
+    return "has no leader: a majority of its replicas must be running";
   if (!replica->leader)
-    return "does not hear its leader " + view.name_of(partition.leader);
+    return "is not hearing from its leader " + view.name_of(partition.leader);
   if (status != nullptr && !status->leader.id)
-    return "accepts no proposals now: this node transfers its leadership, or has just been elected";
+    return "is not accepting proposals: this node is transferring its leadership, or has just been elected";
   if (status != nullptr && !status->restored)
-    return "delivers the entries before the start of this node";
+    return "is replaying the entries from before this node started";
   if (auto reason = replica_log_problem(view, partition, *replica); !reason.empty())
     return reason;
   return partition.is_behind(node) ? "lacks " + std::to_string(partition.lag_of(node)) + " entries" : "";

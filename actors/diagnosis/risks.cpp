@@ -95,7 +95,7 @@ private:
 
   void require_system_partition() {
     if (!takes_writes(diagnosis_.partitions.front().health))
-      reject("Partition 0 stores this change, and takes no writes now. Follow the findings first.");
+      reject("Partition 0 stores this change, and is not accepting writes. Resolve the findings first.");
   }
 
   // -- members ----------------------------------------------------------------------------------------------------------
@@ -131,10 +131,10 @@ private:
 
   void begin_maintenance(const member_info& member) {
     result_.effect =
-      member_name_ + " transfers its leaderships, and takes no leaders until the maintenance ends. It still votes.";
+      member_name_ + " transfers its leaderships, and takes on no new ones until the maintenance ends. It still votes.";
     require_system_partition();
     if (member.maintenance)
-      reject(member_name_ + " is in maintenance already.");
+      reject(member_name_ + " is already in maintenance.");
     auto stuck =
       partitions_with([&](const auto& x) { return is_healthy_voter(x, member.id) && !has_successor(x, member.id); });
     if (!stuck.empty())
@@ -160,7 +160,7 @@ private:
       reject("Without " + member_name_ + ", " + diagnosis_.without.reason + ".");
     add(dangerous,
         "The removal is permanent: " + member_name_
-          + " cannot return with its present disk, and with an empty one only after: kommanderctl member admit "
+          + " cannot return with its current disk, and with an empty one only after: kommanderctl member admit "
           + member_name_);
     auto remaining = map_.roster.in_role(member_role::voter).size() - (member.role == member_role::voter ? 1 : 0);
     if (member.role == member_role::voter && remaining <= 2)
@@ -178,7 +178,7 @@ private:
     if (found == diagnosis_.partitions.end() || (id && map_.find(id) == nullptr))
       reject("There is no partition " + to_string(id) + ".");
     else if (!found->leader)
-      reject(partitions_subject({id}) + " has no leader. Follow the findings first.");
+      reject(partitions_subject({id}) + " has no leader. Resolve the findings first.");
     else
       return &*found;
     return nullptr;
@@ -192,7 +192,7 @@ private:
     }
     if (const auto* other = map_.running_at(id))
       reject("Operation " + to_string(other->id) + " is in progress in partition " + to_string(id)
-             + ". Wait for its end.");
+             + ". Wait for it to finish.");
     return require_leader(id);
   }
 
@@ -200,7 +200,7 @@ private:
   void assess_copy(const partition_diagnosis& partition, std::uint64_t size) {
     auto subject = partitions_subject({partition.partition});
     if (!takes_writes(partition.health))
-      reject(subject + " takes no writes. Follow the findings first.");
+      reject(subject + " is not accepting writes. Resolve the findings first.");
     if (!partition.missing.empty())
       add(risky, subject + " lacks the voter " + member_text(map_.roster, partition.missing.front())
                    + ". A further failure stalls the operation.");
@@ -221,9 +221,9 @@ private:
     if (!action_.member && !has_successor(*partition, partition->leader))
       reject("No other voter can lead the partition now.");
     else if (action_.member == partition->leader)
-      reject(member_name_ + " leads the partition already.");
+      reject(member_name_ + " already leads the partition.");
     else if (action_.member && !is_among(partition->voters, action_.member))
-      reject(member_name_ + " is no voter of the partition.");
+      reject(member_name_ + " is not a voter of the partition.");
     else if (action_.member && !may_lead(*partition, action_.member))
       reject(
         member_name_
@@ -286,7 +286,7 @@ private:
     auto replica = action_.member ? action_.member : diagnosis_.node;
     auto name = member_text(map_.roster, replica);
     result_.effect =
-      name + " replaces its state of partition " + to_string(action_.partition) + " by that of another replica.";
+      name + " replaces its copy of partition " + to_string(action_.partition) + " with that of another replica.";
     const auto* partition = require_leader(action_.partition);
     if (partition == nullptr)
       return;
@@ -295,7 +295,7 @@ private:
       reject(name + " has no replica of the partition.");
     if (partition->leader == replica && !has_successor(*partition, replica))
       reject("No other voter can lead the partition and send its state.");
-    add(risky, "The present state on " + name + " is lost. Find the right replica first: kommanderctl check");
+    add(risky, "The current state on " + name + " is lost. Find the right replica first: kommanderctl check");
   }
 
   void replicate() {
@@ -339,7 +339,7 @@ private:
       reject(name + " is not in progress.");
     else if (operation->phase >= operation_phase::committed)
       reject(name
-             + (operation->phase == operation_phase::committed ? " is committed." : " is being rolled back already."));
+             + (operation->phase == operation_phase::committed ? " is committed." : " is already being rolled back."));
   }
 
   const planned_action& action_;

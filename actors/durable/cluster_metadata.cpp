@@ -85,7 +85,7 @@ private:
   caf::actor_clock::time_point deadline_;
   bool may_be_applied_ = false;
   failure_or<bytes> result_ =
-    failure{status::replication_failed, "the node or client has ended, so the outcome is unknown"};
+    failure{status::replication_failed, "the node or client has stopped, so the outcome is unknown"};
 };
 
 } // namespace

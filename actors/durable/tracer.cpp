@@ -48,7 +48,8 @@ span_ptr tracer::begin(trace_context& trace, span_kind kind, const durable_id& a
   if (!trace || (trace.flags & trace_context::sampled_flag) == 0)
     return nullptr;
   if (live_spans_ >= live_spans_max)
-    return record_loss(1, "too many wait for their export; check the collector, or sample fewer requests"), nullptr;
+    return record_loss(1, "too many are waiting to be exported; check the collector, or sample fewer requests"),
+           nullptr;
   // A hash rather than a random number, so that a seed gives the same run with and without tracing.
   auto id = hash64(encode(std::tuple{trace, actor, node_, now, ++started_spans_}).view()) | 1;
   ++live_spans_;
@@ -124,7 +125,7 @@ bool tracer::try_export(const std::vector<trace_span>& spans) try {
   record_loss(spans.size(), error.what());
   return false;
 } catch (...) {
-  record_loss(spans.size(), "the sink has thrown an exception of an unknown type");
+  record_loss(spans.size(), "the sink threw an exception of an unknown type");
   return false;
 }
 

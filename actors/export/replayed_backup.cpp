@@ -159,14 +159,14 @@ void replayed_backup::replay(replayed_partition& to, const backup_reader& backup
   applier.flush();
   to.last = library.index();
   if (to.last != from.last)
-    throw replay_error(to.id, "its files have changed during the export");
+    throw replay_error(to.id, "its files changed during the export");
 }
 
 void replayed_backup::import_file(replayed_partition& to, state_file& from) {
   for (std::uint64_t offset = 0; offset < from.machine_bytes;) {
     auto data = value_or_throw(from.read(piece_bytes));
     if (data.empty())
-      throw replay_error(to.id, "its files have changed during the export");
+      throw replay_error(to.id, "its files changed during the export");
     auto is_last = offset + data.size() >= from.machine_bytes;
     require_imported(to.id, to.rows->handle(import_state{to.id, 0, from.library.index(), offset, data, is_last}));
     offset += data.size();

@@ -129,7 +129,7 @@ public:
     std::vector<export_value> values(type.parts.size());
     auto outer = std::exchange(in_.at, {type.name.c_str(), nullptr, in_.at.depth + 1});
     if (in_.at.depth > detail::depth_max)
-      in_.fail("too many structs are within each other");
+      in_.fail("too many structs are nested");
     auto stored = read_count(from);
     if (stored > type.parts.size())
       in_.fail(fmt::format("the data have {} fields, but the schema has {}", stored, type.parts.size()));

@@ -203,7 +203,7 @@ public:
       if (!next)
         break;
       if (op_.is_expired())
-        return end(failure{status::proposal_timeout, "not all partitions have responded in time: retry the list"});
+        return end(failure{status::proposal_timeout, "not all partitions responded in time: retry the list"});
       ++inflight_;
       op_.read(request_key::of_hash(next->first_hash), *next,
                [self = shared_from_this(), sent = *next](const failure_or<bytes>& response) {

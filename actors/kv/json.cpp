@@ -33,7 +33,7 @@ json parse_strictly(std::string_view text) {
     if (++parts > json_tokens_max)
       throw failure{status::payload_too_large, "the JSON has too many parts: a transaction has at most "
                                                  + std::to_string(transaction_keys_max)
-                                                 + " expectations and changes each. Divide it"};
+                                                 + " expectations and changes each. Split it"};
     if (step == json::parse_event_t::object_start)
       fields.emplace_back();
     else if (step == json::parse_event_t::object_end)

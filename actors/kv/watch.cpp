@@ -256,7 +256,7 @@ public:
         if (feed_position::parse(next.position))
           on_entries(*feed, next);
         else // the hub can only compare positions by key range
-          on_feed_lost(*feed, {status::snapshot_required, "a split has made a partition without keys", {}});
+          on_feed_lost(*feed, {status::snapshot_required, "a split created a partition without keys", {}});
         advance();
         return caf::delegated<entries_seen>{};
       },
@@ -595,7 +595,7 @@ private:
       post_to_hub(hub, [id, updates_sent](watch_hub& self) { self.on_listener_ready(id, updates_sent); });
     };
     if (!call_listener(watch, std::move(next), std::move(more)))
-      fail(watch, {status::errored, "the watch listener has thrown; correct it, and watch again"});
+      fail(watch, {status::errored, "the watch listener threw; fix it, and watch again"});
   }
 
   void on_listener_ready(watch_id id, std::uint64_t updates_sent) {

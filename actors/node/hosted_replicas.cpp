@@ -54,10 +54,10 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
     auto prepared = machines_.extract(id);
     machine = prepared ? std::move(prepared.mapped()) : factory_(id);
   } catch (const std::exception& e) {
-    return report_start_failure(id, std::string{"the state machine factory has failed: "} + e.what());
+    return report_start_failure(id, std::string{"the state machine factory failed: "} + e.what());
   }
   if (!machine)
-    return report_start_failure(id, "the state machine factory has returned none");
+    return report_start_failure(id, "the state machine factory returned no actor");
   if (auto reason = machine_mismatch_error(id, machine, node_); !reason.empty())
     return report_start_failure(id, reason);
   if (!found.damage.empty())
@@ -195,9 +195,8 @@ void hosted_replicas::drop(partition_id id) {
     if (auto droppable_machine = machine ? std::move(machine.mapped()) : factory_(id).full)
       node_.send(droppable_machine, drop_partition{id});
   } catch (const std::exception& e) {
-    node_.logger->warn(
-      "partition {}: its state machine may keep data, because the state machine factory has failed: {}", id.value(),
-      e.what());
+    node_.logger->warn("partition {}: its state machine may keep data, because the state machine factory failed: {}",
+                       id.value(), e.what());
   }
   node_.send(logs_.writer_of(id), wal_drop{id, node_.actor});
 }
@@ -317,9 +316,9 @@ void hosted_replicas::on_writes_drained(const wal_compacted& ended) {
   if (!node_.is_running() || !restarts_.contains(id))
     return;
   if (!ended.failure.empty())
-    return finish_restart(id, "a write to its log has failed: " + ended.failure);
+    return finish_restart(id, "a write to its log failed: " + ended.failure);
   if (!hosting_.restart_partition(id))
-    return finish_restart(id, "it leaves this node, or the node cannot write its log");
+    return finish_restart(id, "it is leaving this node, or the node cannot write its log");
   reconcile();
 }
 
@@ -335,7 +334,7 @@ void hosted_replicas::finish_restart(partition_id id, const std::string& failure
                                                         + (!failure.empty()           ? failure
                                                            : hosting_.should_host(id) ? leadership_.failure(id)
                                                                                       : "it leaves this node")
-                                                        + ". Correct this, and restart the node"});
+                                                        + ". Fix this, and restart the node"});
     return;
   }
   leadership_.update(id, {}, node_.now()); // clears the failure

@@ -86,8 +86,8 @@ std::string leader_locator::awaited_nodes_text() const {
   auto nodes = join_with(node_.contacts, ", ", [&](const auto& peer) { return node_.links->name_of(peer.id); });
   if (auto rejection = node_.identity->machine_mismatch(); !rejection.empty())
     nodes += "; " + rejection;
-  return (!node_.bootstrap_members.empty() ? "; a new cluster begins when all other initial members run: "
-                                           : "; this node asks to join through ")
+  return (!node_.bootstrap_members.empty() ? "; a new cluster starts once all other initial members are running: "
+                                           : "; this node is trying to join through ")
          + nodes;
 }
 

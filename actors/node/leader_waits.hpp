@@ -64,9 +64,9 @@ public:
     std::erase_if(joining_callers_, [t = node_.now()](auto& caller) {
       if (t < caller.first)
         return false;
-      caller.second.deliver(operation_result{
-        status::proposal_timeout, "the cluster does not exist yet. It begins when all its initial members run: "
-                                  "start the missing ones, which the log of this node names"});
+      caller.second.deliver(operation_result{status::proposal_timeout,
+                                             "the cluster does not exist yet. It starts once all its initial members "
+                                             "are running: start the missing ones, which this node's log lists"});
       return true;
     });
   }
@@ -96,7 +96,8 @@ private:
   };
 
   static std::string wait_limit_message() {
-    return std::to_string(waiting_requests_max) + " requests wait for leaders on this node, the maximum; retry later";
+    return std::to_string(waiting_requests_max)
+           + " requests are waiting for leaders on this node, which is the maximum; retry later";
   }
 
   void await_voter_role(operation_promise promise) {

@@ -199,10 +199,9 @@ void member_links::close_expired_links() {
 bool member_links::disconnect_if_replaced() {
   if (links_.empty() || !node_.identity->is_replaced())
     return false;
-  node_.logger->critical(
-    "this process takes no part in its cluster any longer, because another member knows a later start from "
-    "its disk, or from the original of its disk. End it. If no other process of this node takes part, "
-    "start it with empty directories: it returns as a new member");
+  node_.logger->critical("this process no longer participates in its cluster, because another member knows a later "
+                         "start from its disk, or from the original of its disk. Stop it. If no other process of this "
+                         "node participates, start it with empty directories: it returns as a new member");
   for (const auto& [id, link] : links_)
     close_link(link);
   links_.clear();

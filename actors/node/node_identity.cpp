@@ -47,7 +47,7 @@ std::string node_identity::check_peer_machine(const peer_identity& peer, const e
     encode_peer_rejection(peer_rejection::machine_mismatch,
                           machine_text(peer.machine_name) + ", not " + machine_text(own_identity_.machine_name)
                             + ": start all nodes of a cluster with the same state machine");
-  machine_mismatch_ = "this node has rejected the node at " + to_string(address) + ", because " + reason;
+  machine_mismatch_ = "this node rejected the node at " + to_string(address) + ", because " + reason;
   return reason;
 }
 

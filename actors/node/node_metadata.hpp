@@ -58,7 +58,7 @@ public:
     if (reason.empty())
       node_.logger->info("the upgrade is finalized: the cluster now uses version {} of the state machine", version);
     else
-      node_.logger->critical("this node stops, because it {}", reason);
+      node_.logger->critical("this node is stopping, because it {}", reason);
     logs_.store(machine_version_key, std::to_string(version));
     return reason.empty();
   }

@@ -216,7 +216,8 @@ private:
 
   void on_restore_completed(failure_or<completed_restore>& result) {
     if (!result) {
-      node_.logger->critical("this node stops, because it cannot complete its restore: {}", result.error().message);
+      node_.logger->critical("this node is stopping, because it cannot complete its restore: {}",
+                             result.error().message);
       return shutdown_.begin_stop();
     }
     node_.restore.reset();

@@ -28,7 +28,7 @@ public:
     } catch (const std::exception& e) {
       return stand_in("has thrown: " + std::string{e.what()});
     } catch (...) {
-      return stand_in("has thrown an exception that is not a std::exception");
+      return stand_in("threw an exception that is not a std::exception");
     }
   }
 

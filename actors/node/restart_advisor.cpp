@@ -43,7 +43,7 @@ void restart_advisor::tick() {
   if (phase_ == phase::probation) {
     if (is_new)
       node_.logger->warn(
-        "a replica has stopped again after a restart, so this node asks for no further one; correct the cause");
+        "a replica has stopped again after a restart, so this node will not ask for another restart; fix the cause");
     return;
   }
   if (is_new)

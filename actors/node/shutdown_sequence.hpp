@@ -93,7 +93,7 @@ public:
   /// Responds to the callers of `stop`.
   void on_exit() {
     if (node_.phase != node_phase::ended && stop_failure_.empty())
-      stop_failure_ = "the node was ended before it had stopped";
+      stop_failure_ = "the node was terminated before it had stopped";
     for (auto& promise : stop_promises_)
       promise.deliver(operation_result{stop_failure_.empty() ? status::success : status::errored, stop_failure_});
     stop_promises_.clear();
@@ -109,10 +109,10 @@ private:
       return true;
     if (elapsed < drain_timeout_)
       return false;
-    node_.logger->warn("work in progress has not finished within {} ms, and is abandoned", drain_timeout_.count());
+    node_.logger->warn("work in progress did not finish within {} ms, and is abandoned", drain_timeout_.count());
     return true;
   } catch (...) {
-    node_.logger->error("raft_parts::drain has thrown an exception, so the node stops at once");
+    node_.logger->error("raft_parts::drain threw an exception, so the node stops at once");
     return true;
   }
 

@@ -252,7 +252,7 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
     if (nodes.size() == 1 && !node.discovery)
       return invalid_argument("join is set, but the list of members has no other member: name one, or set a discovery");
     component_logger("membership")
-      ->info("this node waits until a running cluster admits it. It never begins a new one, because {}",
+      ->info("this node is waiting for a running cluster to admit it. It will never start a new one, because {}",
              node.config.join.empty() ? "it is not among the initial members" : "join is set");
   } else if (is_new && !has_joined && !stored->empty() && polls_members && !node.config.read_only) {
     // The node has waited in vain, and is now an initial member. The others could never bootstrap without it.
@@ -275,7 +275,7 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
   if (bootstrap.join || has_joined)
     return log.set_metadata(initial_members_key, std::string{not_initial_member});
   if (node.config.read_only)
-    return invalid_argument("read_only is set, but this node is an initial member, and those vote. Begin the cluster "
+    return invalid_argument("read_only is set, but this node is an initial member, and those vote. Start the cluster "
                             "without it, and then start it with join");
   return bootstrap_cluster(node, nodes, polls_members);
 }
@@ -342,7 +342,7 @@ failure_or<done> make_machine(node_parts& node, partition_id id) {
   try {
     created = node.factory(id);
   } catch (const std::exception& e) {
-    return invalid_argument(std::string{"the state machine factory has failed: "} + e.what());
+    return invalid_argument(std::string{"the state machine factory failed: "} + e.what());
   }
   if (!created)
     return invalid_argument("there is no state machine for partition " + to_string(id));
@@ -579,7 +579,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   if (!prepared)
     return prepared.error();
   auto log = component_logger("raft");
-  log->info("node {} ({}) of cluster \"{}\" listens at {}; {} nodes known, {} partitions in its log",
+  log->info("node {} ({}) of cluster \"{}\" is listening at {}; {} nodes known, {} partitions in its log",
             config.effective_node_name(), without_disk(prepared->self.id).value(), prepared->config.cluster_id,
             to_string(prepared->self.address), prepared->contacts.size() + 1, prepared->recovered.size());
 #ifndef __OPTIMIZE__

@@ -250,7 +250,7 @@ static void add_store_health(const disk_state& disk, node_status& to) {
       to.store_failure = state.failure + (state.blocker.empty() ? "" : ". It cannot be rebuilt yet: " + state.blocker);
     if (state.needs_restart) {
       to.store_failure = state.failure + ". Its files are intact and its disk works again, so restart the node";
-      to.application.restart_reason = "the store has stopped after a disk error that is over now";
+      to.application.restart_reason = "the store stopped after a disk error that has since cleared";
     }
     to.store_rebuilding = to.store_rebuilding || state.is_rebuilding;
     to.store_rebuilds += state.rebuilds;

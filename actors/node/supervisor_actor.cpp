@@ -115,13 +115,13 @@ private:
       context.log = system().spawn(fence_requests, context);
       auto worker = factory_(system(), context).pointer;
       if (!worker || worker->node() != node())
-        return {nullptr, "its factory has returned no actor of this process"};
+        return {nullptr, "its factory did not return an actor of this process"};
       last_worker_ = caf::actor_cast<caf::weak_actor_ptr>(worker);
       return {std::move(worker), {}};
     } catch (const std::exception& e) {
-      return {nullptr, "its factory has thrown: " + truncate_worker_text(e.what())};
+      return {nullptr, "its factory threw: " + truncate_worker_text(e.what())};
     } catch (...) {
-      return {nullptr, "its factory has thrown an exception that is not a std::exception"};
+      return {nullptr, "its factory threw an exception that is not a std::exception"};
     }
   }
 
@@ -236,7 +236,7 @@ private:
 
   void on_spawned(worker_id id, worker_spawn_result result) {
     if (result.actor && !addresses_.emplace(result.actor->id(), id).second)
-      result = {nullptr, "its factory has returned the actor of another worker; spawn a new one in each call"};
+      result = {nullptr, "its factory returned the actor of another worker; spawn a new one in each call"};
     if (result.actor) {
       monitor(caf::actor_cast<caf::actor>(result.actor));
       workers_.emplace(id, running_worker{std::move(result.actor), core_.label_of(id)});
@@ -343,7 +343,7 @@ private:
   [[nodiscard]] worker_result result_of(const running_worker& worker, std::optional<worker_response> response) const {
     if (!response)
       return result_of(status::worker_failed,
-                       worker.label + " has responded with another type: return a worker_response");
+                       worker.label + " responded with the wrong type: return a worker_response");
     if (response->payload.size() > response_bytes_max)
       return result_of(status::result_lost, "the response of " + worker.label + " has "
                                               + std::to_string(response->payload.size()) + " bytes, but the maximum is "
@@ -361,7 +361,7 @@ private:
       return result_of(status::rejected, truncate_worker_text(failure_of(error).message));
     auto has_ended = cafx::has_ended(worker.actor);
     return result_of(has_ended ? status::replication_failed : status::worker_failed,
-                     worker.label + (has_ended ? " has ended without a response: " : " has responded with an error: ")
+                     worker.label + (has_ended ? " ended without a response: " : " responded with an error: ")
                        + truncate_worker_text(cafx::describe(system(), error)));
   }
 

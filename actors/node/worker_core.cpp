@@ -124,7 +124,7 @@ void worker_core::supervise(worker_id id, slot& worker, bool is_wanted, time_poi
     worker.is_killed = true;
     worker.due = now + exit_timeout;
     actions_.push_back(
-      {worker_action_kind::log_error, id, {}, label_of(id) + " has ignored its exit message, and is killed"});
+      {worker_action_kind::log_error, id, {}, label_of(id) + " ignored its exit message, and was killed"});
     actions_.push_back({worker_action_kind::kill, id});
   } else if (worker.state == phase::starting && worker.due <= now) {
     worker.due = time_point::max();

@@ -47,7 +47,7 @@ failure_or<done> check_single_cluster(const std::vector<backup_interval>& all, s
   auto describe = [](const auto& each) {
     return fmt::format("{} ({})", each.second.directory, interval_text(each.second));
   };
-  return invalid_argument("the backups are of different clusters, as after a restore or the loss of all disks. Name "
+  return invalid_argument("the backups belong to different clusters, as after a restore or the loss of all disks. Name "
                           "the directory of the right one. The newest of each: "
                           + join_with(newest_by_cluster, "; ", describe));
 }

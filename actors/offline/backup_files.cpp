@@ -67,7 +67,7 @@ failure_or<std::ifstream> open_regular_file(const std::string& path) {
   std::error_code error;
   auto kind = std::filesystem::status(path, error);
   if (!error && !std::filesystem::is_regular_file(kind))
-    return damaged_file(path, "it is no regular file");
+    return damaged_file(path, "it is not a regular file");
   std::ifstream file;
   if (!error)
     file.open(path, std::ios::binary);

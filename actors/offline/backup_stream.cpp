@@ -129,7 +129,7 @@ failure_or<done> write_tar_file(std::ostream& to, const std::string& path) {
   if (!copied)
     return copied.error();
   if (*copied != size)
-    return damaged_file(path, "it has shrunk while it was read");
+    return damaged_file(path, "it shrank while it was being read");
   to << std::string(padding_after(size), '\0');
   return check_written(to);
 }

@@ -302,7 +302,7 @@ failure blocked_recovery_error(const std::vector<std::string>& blockers, const s
     text += "; " + blocker;
   for (const auto& peer : report.reachable)
     text += "; " + member_display_name(node, peer.id) + " accepts connections at " + to_string(peer.address);
-  return {status::insufficient_voters, text + ". To recover nevertheless, force it (--force)"};
+  return {status::insufficient_voters, text + ". To recover anyway, force it (--force)"};
 }
 
 // -- changes ------------------------------------------------------------------------------------------------------

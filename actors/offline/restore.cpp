@@ -30,8 +30,8 @@ constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
 constexpr raft_term restored_term{1};
 
 failure backup_changed_error(partition_id id) {
-  return {status::storage_failed, "the files of partition " + to_string(id)
-                                    + " have changed during the restore: check the backup and its disk"};
+  return {status::storage_failed,
+          "the files of partition " + to_string(id) + " changed during the restore: check the backup and its disk"};
 }
 
 std::uint64_t divide_rounding_up(std::uint64_t dividend, std::uint64_t divisor) {

@@ -170,13 +170,13 @@ std::string group_changes::check_transfer_target(raft_id target) const {
     return replica_.links.short_name(target) + " is a read-only member, and never leads: name a voter";
   if (!core.is_leader() || target == core.options().self || !core.is_in_maintenance(target))
     return {};
-  return replica_.links.short_name(target) + " is in maintenance, and takes no leaderships until its end";
+  return replica_.links.short_name(target) + " is in maintenance, and cannot lead until that ends";
 }
 
 std::string group_changes::explain_transfer(status code) const {
   auto hint = replica_.error_hint_for(code);
   if (code == status::proposal_timeout)
-    return "the target of the leadership transfer has not taken over " + replica_.name() + " in time" + hint;
+    return "the target of the leadership transfer did not take over " + replica_.name() + " in time" + hint;
   if (code == status::replication_failed)
     return "another node leads " + replica_.name() + " now, perhaps not the target of the transfer" + hint;
   return replica_.explain(code) + hint;

@@ -166,7 +166,7 @@ private:
       } else if (const auto* response = std::get_if<snapshot_reply>(&message.body)) {
         if (response->response == snapshot_response::rejected && core_.is_leader()
             && core_.needs_snapshot(message.from))
-          monitor_.record_problem(message.from, "it has rejected the last snapshot; its own log has the reason");
+          monitor_.record_problem(message.from, "it rejected the last snapshot; see its log for the reason");
       } else if (const auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
         machine_.on_heartbeat_reply(message.from, *reply);
         sample_round_trip();

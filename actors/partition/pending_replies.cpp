@@ -156,8 +156,8 @@ bool pending_replies::reader::respond(pending_replies& from, const core_reply& r
   else if (auto moved = has_keys ? machine.state().owner().rejection(key_hash, expected) : std::nullopt)
     replica.reject(reply_to, {status::partition_moved, replica.explain_moved(*moved, key_hash)});
   else if (has_keys && key_hash != any_key && !has_key(machine.readable(), key_hash))
-    replica.reject(reply_to,
-                   {status::partition_moved, machine.name() + " still imports the data of this key; retry the read"});
+    replica.reject(
+      reply_to, {status::partition_moved, machine.name() + " is still importing the data of this key; retry the read"});
   else
     reply_to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code),
               reply.code == status::success ? machine.delivery.version_at(machine.delivery.handled()) : 0});

@@ -168,7 +168,7 @@ std::string replica_reporter::explain_failure() const {
   if (!disk_.is_full() || machine_.silent_for().value_or(time_span{0}) < disk_full_stall_threshold)
     return {};
   auto disk = disk_.facts();
-  return disk.machine_disk_full ? "the state machine waits for space: " + disk.shortage : std::string{};
+  return disk.machine_disk_full ? "the state machine is waiting for space: " + disk.shortage : std::string{};
 }
 
 partition_status replica_reporter::describe(const replica_monitor& watch) const {

@@ -304,11 +304,10 @@ private:
       expected = found;
     if (found.empty() || found == expected)
       return outcome;
-    return {
-      {},
-      fmt::format(
-        "it belongs to another cluster, {} instead of {}. If that one has replaced the old one, restart this client",
-        found, expected)};
+    return {{},
+            fmt::format("it belongs to a different cluster, {} instead of {}. If that one has replaced the old one, "
+                        "restart this client",
+                        found, expected)};
   }
 
   void on_connected(raft_id id, const connector_actor& source, const connector_result& outcome) {
@@ -425,7 +424,7 @@ private:
     for (auto& [number, each] : std::exchange(pending, {}))
       each.promise.deliver(
         each.was_sent ? failed_call<Result>(status::replication_failed,
-                                            "the client has ended, so it is unknown whether the request was applied")
+                                            "the client has stopped, so it is unknown whether the request was applied")
                       : failed_call<Result>(status::stopping, "the client has ended"));
   }
 
@@ -450,7 +449,7 @@ private:
       return applied_page{status::unauthorized, {}, *std::move(reason)};
     auto sources = feed_sources(read.from.partition);
     if (sources.empty())
-      return applied_page{status::replication_failed, {}, "the client is connected to no node" + node_problems()};
+      return applied_page{status::replication_failed, {}, "the client is not connected to any node" + node_problems()};
     auto chosen = sources[read.turn % sources.size()];
     read.turn /= sources.size();
     auto number = ++last_feed_read_id_;

@@ -47,7 +47,7 @@ inline connector_result identify(const raft_actor& node, const endpoint& address
             to_string(address) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + expected.cluster_id
               + "\""};
   if (state->random_cluster_id.empty() && state->partitions.empty())
-    return {{}, to_string(address) + " is still starting, or belongs to no cluster yet"};
+    return {{}, to_string(address) + " is still starting, or does not belong to a cluster yet"};
   return {node, {}, expected.node ? node_info{} : state->self, false, state->random_cluster_id};
 }
 

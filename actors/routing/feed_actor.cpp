@@ -100,8 +100,7 @@ private:
           process_outputs();
         },
         [this](const caf::error& error) {
-          finish(
-            failure{status::errored, "the listener has responded with an error: " + cafx::describe(system(), error)});
+          finish(failure{status::errored, "the listener responded with an error: " + cafx::describe(system(), error)});
         });
   }
 
@@ -140,7 +139,7 @@ failure_or<std::vector<log_cursor>> initial_cursors(const follow_options& from) 
     return invalid_argument("key and keys are both set: set one of them");
   auto keys = from.key ? hash_range{from.key.hash(), from.key.hash()} : from.keys;
   if (!keys.is_valid())
-    return invalid_argument("keys is " + to_string(keys) + ", but must ascend and end at "
+    return invalid_argument("keys is " + to_string(keys) + ", but must be ascending and end at "
                             + std::to_string(key_hash_max) + " at most");
   if (from.first && !from.partition)
     return invalid_argument("first is " + to_string(from.first) + ", but an index belongs to one log: set partition");

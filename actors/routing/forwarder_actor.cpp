@@ -298,7 +298,7 @@ private:
     if (!local && !read.forward)
       return reject(id, status::restore_in_progress,
                     "partition " + to_string(partition_in(open.app_request))
-                      + " does not run on this node yet; retry the query");
+                      + " is not running on this node yet; retry the query");
     if (!local)
       return send_to_leader(id);
     auto attempt = begin_attempt(open);

@@ -299,7 +299,7 @@ private:
     auto partition = parts_.find_replica(partition_of(open.what));
     if (!partition && !is_node_level_request(open.what))
       return reject(id, status::unknown_partition,
-                    "partition " + to_string(partition_of(open.what)) + " does not run on this node");
+                    "partition " + to_string(partition_of(open.what)) + " is not running on this node");
     table_.sent(id, parts_.self);
     auto what = std::move(open.what);
     open.what = empty_like(what);

@@ -58,8 +58,8 @@ failure_or<done> check_log_and_store(const options& opts, const service_machine&
     return same;
   if (needs_store && !std::filesystem::is_directory(files.store(), ignored))
     return files.unusable("it has a log, but no directory '" + files.store()
-                          + "'. Bring the store back. If it is lost and other members have the data, "
-                            "create it empty: the node then rebuilds it; see examples/server/handbook/failed-store.md");
+                          + "'. Put the store back. If it is lost and other members have the data, create it empty: "
+                            "the node then rebuilds it; see examples/server/handbook/failed-store.md");
   return done{};
 }
 
@@ -121,7 +121,7 @@ failure_or<std::string> check_files(const options& opts, std::optional<service_m
   if (!has_log)
     return no_log;
   if (!opts.raft.node_name.empty() && report->node != raft_id{} && report->node != opts.raft.effective_node_id())
-    return files->unusable("its log belongs to another node than \"" + opts.raft.node_name
+    return files->unusable("its log belongs to a node other than \"" + opts.raft.node_name
                            + "\". Use the former --node-name and --node-id, or an empty directory");
   for (const auto& group : report->groups)
     if (!group.damage.empty())

@@ -306,18 +306,17 @@ std::string help_text(const std::string& program, const service_definition& defi
       text += (std::exchange(group, x.group) != x.group ? "\n" + x.group + ":\n" : "") + help_line(x);
   if (is_long)
     text += "\nEnvironment:\n"
-            + help_line(secret_variable, "Secret for --auth-mode shared-secret, if no option names one. Lists of "
-                                         "processes show a secret on the command line, so a file is safer.");
+            + help_line(secret_variable, "Secret for --auth-mode shared-secret, if no option names one. Process "
+                                         "listings reveal a secret on the command line, so a file is safer.");
   text.pop_back();
   return text;
 }
 
 std::string settings_file(const service_definition& definition) {
-  std::string text =
-    "# Settings of kommander-server, for its option --config. Each line is an option of the command line\n"
-    "# without its dashes. A line with # in front shows the default. Changes need a restart.\n"
-    "# Durations and sizes have units, like 5s and 256MiB. Paths are relative to this file's directory.\n"
-    "# The advanced settings come last. kommander-server --help-all explains them.\n";
+  std::string text = "# Settings of kommander-server, for its option --config. Each line is an option of the command "
+                     "line\n# without its dashes. A commented-out line shows the default. Changes need a restart.\n# "
+                     "Durations and sizes have units, like 5s and 256MiB. Paths are relative to this file's "
+                     "directory.\n# The advanced settings come last. kommander-server --help-all explains them.\n";
   command_line line;
   options out;
   std::string group;

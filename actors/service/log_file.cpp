@@ -33,7 +33,7 @@ protected:
   void sink_it_(const spdlog::details::log_msg& line) override {
     auto lost = queue_.overrun_counter();
     if (auto before = std::exchange(reported_, lost); lost > before) {
-      auto text = std::to_string(lost - before) + " log lines are lost, because the output was blocked";
+      auto text = std::to_string(lost - before) + " log lines were lost, because the output was blocked";
       dist_sink::sink_it_({line.time, {}, line.logger_name, spdlog::level::warn, text});
     }
     dist_sink::sink_it_(line);

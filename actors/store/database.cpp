@@ -255,7 +255,8 @@ void require_ok(const rocksdb::Status& outcome) {
   if (outcome.ok())
     return;
   if (is_resource_exhausted(outcome))
-    throw resource_exhausted{"the store waits for space on its disk, or for file descriptors: " + outcome.ToString()};
+    throw resource_exhausted{"the store is waiting for space on its disk, or for file descriptors: "
+                             + outcome.ToString()};
   throw store_failure{outcome.ToString()};
 }
 
@@ -380,7 +381,7 @@ void database::check_files(const rocksdb::Options& db_options) const {
   if (!outcome.ok())
     throw std::runtime_error{outcome.ToString() + (is_resource_exhausted(outcome) ? "" : remedy)};
   if (!found.starts_with(format_prefix))
-    throw std::runtime_error{"it has the unknown format \"" + found + "\"; start the release that has written it"};
+    throw std::runtime_error{"it has the unknown format \"" + found + "\"; start the release that wrote it"};
   if (auto name = found.substr(format_prefix.size()); name != rules_name_)
     throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_name_
                              + "\"; choose another directory"};
@@ -423,7 +424,7 @@ void database::guarded(const std::function<void()>& work) const {
 void database::replace() {
   std::unique_lock guard{db_mutex_, std::try_to_lock};
   if (!guard)
-    return health->record_blocker("an application handler still reads it. If this persists, restart the node");
+    return health->record_blocker("an application handler is still reading it. If this persists, restart the node");
   auto pending = direct_call(*health, "setting aside", directory());
   try {
     if (db_) // otherwise an earlier attempt has already counted this rebuild
@@ -461,7 +462,7 @@ time_span database::scrub() {
   if (!step)
     return scrub_pass_delay;
   if (!step->outcome.ok() && !is_resource_exhausted(step->outcome))
-    health->record_corruption("the scrub has found damage: " + step->outcome.ToString());
+    health->record_corruption("the scrub found damage: " + step->outcome.ToString());
   return scrub_delay_after(step->bytes);
 }
 

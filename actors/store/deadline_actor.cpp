@@ -96,7 +96,7 @@ private:
     request.forward = false;
     request_checked(*this, worker_.log, std::move(request), [this](const failure_or<propose_result>& result) {
       if (!result)
-        last_error_ = "a proposal of on_deadline has failed: " + result.error().message;
+        last_error_ = "a proposal of on_deadline failed: " + result.error().message;
       on_request_done();
     });
   }

@@ -207,7 +207,8 @@ state_chunk exports::next(const export_range& request, const slot& from, const e
   if (request.cursor == state.last_chunk.cursor)
     advance(state, request, from, header);
   else if (request.cursor != state.last_cursor)
-    throw std::runtime_error{"the cursor is not that of the last two parts; begin a new export"};
+    throw std::runtime_error{
+      "the export cursor is stale, since it belongs to neither of the last two parts; start a new export"};
   auto part = state.last_chunk;
   part.last = part.last && (state.was_fenced || !request.fenced); // rows may have changed before the fence
   return part;

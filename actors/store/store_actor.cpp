@@ -207,7 +207,7 @@ private:
         return queue->second.space_error;
       if (queue->second.tasks.size() >= waiting_messages_max)
         throw std::runtime_error{std::to_string(waiting_messages_max)
-                                 + " queries wait for this partition of the store; retry later"};
+                                 + " queries are waiting for this partition of the store; retry later"};
     }
     return respond<machine_response>(message.partition, message);
   }

@@ -102,7 +102,7 @@ private:
     if (last_warning_ && now() - *last_warning_ < warning_interval)
       return;
     last_warning_ = now();
-    log_->warn("{} has sent invalid gossip ({} invalid packets from all nodes in total)", parts_.name_of(from),
+    log_->warn("{} sent invalid gossip ({} invalid packets from all nodes in total)", parts_.name_of(from),
                core_.counters().malformed);
   }
 

@@ -485,7 +485,7 @@ std::size_t cluster::join_read_only_node() {
 
 operation_result cluster::stop(node_number number) {
   if (!is_up(number))
-    throw cluster_failure{"node " + std::to_string(number) + " does not run, so it cannot stop"};
+    throw cluster_failure{"node " + std::to_string(number) + " is not running, so it cannot stop"};
   auto response = await(ask<operation_result>(node(number), kommander::stop{}));
   slot_of(number).handle = raft_actor{};
   return response;
@@ -592,7 +592,7 @@ std::size_t cluster::leader_of(partition_id partition) {
 void cluster::move_leader(partition_id partition, node_number to) {
   auto problem = "node " + std::to_string(to) + " cannot lead partition " + to_string(partition) + ": ";
   if (!is_up(to))
-    throw cluster_failure{problem + "the node does not run; start it first"};
+    throw cluster_failure{problem + "the node is not running; start it first"};
   if (slot_of(to).read_only)
     throw cluster_failure{problem + "a read-only member never leads; name a voter"};
   if (std::ranges::count(live_partitions(), partition) == 0)

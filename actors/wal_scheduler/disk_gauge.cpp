@@ -66,7 +66,8 @@ void disk_gauge::evaluate() {
   auto before = state_->facts().level;
   auto facts = evaluate_disks(log->space(), log->waits_for_space(), machine_disks_, reserve_bytes_, before);
   if (facts.level == disk_level::full && before != disk_level::full)
-    component_logger("wal")->warn("this node rejects proposals: {}. Free space, or enlarge the disk", facts.shortage);
+    component_logger("wal")->warn("this node is rejecting proposals: {}. Free space, or enlarge the disk",
+                                  facts.shortage);
   else if (facts.level != disk_level::full && before == disk_level::full)
     component_logger("wal")->info("the disks have space again, and this node accepts proposals");
   state_->set(std::move(facts));

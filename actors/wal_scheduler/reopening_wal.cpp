@@ -129,7 +129,7 @@ failure_or<done> reopening_wal::change(F apply, time_span extra_time) {
   if (outcome || !is_out_of_space(outcome.error()))
     return outcome;
   if (!out_of_space_ && reopen_backoff_ == 0)
-    component_logger("wal")->error("the log waits for space: {}", outcome.error().message);
+    component_logger("wal")->error("the log is waiting for space: {}", outcome.error().message);
   std::lock_guard guard{mutex_};
   out_of_space_ = true;
   return last_failure_ = {status::disk_full, outcome.error().message};
@@ -235,7 +235,7 @@ void reopening_wal::reopen_if_space() {
   reopen_backoff_ = std::min(2 * reopen_backoff_ + 1, reopen_backoff_max);
   auto opened = reopen();
   if (opened) {
-    component_logger("wal")->info("the log is opened and verified again after a full disk");
+    component_logger("wal")->info("the log was reopened and verified after a full disk");
     out_of_space_ = false;
     return;
   }

@@ -62,7 +62,7 @@ public:
     auto view = cluster_.members();
     if (auto machine_name = cluster_.read(kommander::get_status{}).machine_name; machine_name != "durable")
       throw wrong_usage("this cluster has no durable actors: it serves the state machine \"" + machine_name
-                        + "\". Name a node that spawn_durable has started");
+                        + "\". Name a node that was started with spawn_durable");
     members_ = view.roster.members;
     std::ranges::stable_partition(members_, [&](const kommander::member_info& x) { return x.id == view.self.id; });
   }
@@ -86,7 +86,7 @@ public:
       if (response.code == "broken_promise")
         throw command_exit{exit_status::outcome_unknown, what + " was applied, but has no result: " + response.reason};
       if (response.code == "workflow_failed")
-        throw rejection(what + " was applied, but its workflow has failed: " + response.reason);
+        throw rejection(what + " was applied, but its workflow failed: " + response.reason);
       if (response.code == "not_yet")
         throw rejection(response.reason);
       auto problem = actor_json::parse(response.content, nullptr, false);
@@ -98,7 +98,7 @@ public:
         throw rejection(what + " was rejected: " + response.reason);
       record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
     }
-    throw command_exit{failure_.status, what + " is not possible at any node:" + failure_.message};
+    throw command_exit{failure_.status, what + " failed at every node:" + failure_.message};
   }
 
   /// Sends a read whose arguments are the body of a POST.

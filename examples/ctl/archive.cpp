@@ -149,10 +149,9 @@ private:
     if (status.random_cluster_id.empty())
       throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet, or runs release 0.10"};
     if (cluster_id_ != 0 && status.random_cluster_id != fmt::format("{:016x}", cluster_id_))
-      throw rejection(
-        fmt::format("the nodes belong to another cluster than the archive, as after a restore or the loss "
-                    "of all disks. Keep {} for a restore, and name a new directory",
-                    opts_.directory));
+      throw rejection(fmt::format("the nodes belong to a different cluster than the archive, as after a restore or the "
+                                  "loss of all disks. Keep {} for a restore, and name a new directory",
+                                  opts_.directory));
     return status;
   }
 

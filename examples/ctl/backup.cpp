@@ -169,7 +169,7 @@ void verify_backup(const options& opts) {
     if (!earlier.error.empty())
       continue;
     if (later.cluster != earlier.cluster)
-      report.warnings.push_back(later.directory + " is of another cluster than the backup before it");
+      report.warnings.push_back(later.directory + " belongs to a different cluster than the backup before it");
     else if (later.first > earlier.last + 1)
       report.warnings.push_back(fmt::format("There is a gap: no time between {} and {} can be restored",
                                             format_precise_time(earlier.last), format_precise_time(later.first)));
@@ -217,7 +217,7 @@ void restore(const options& opts) {
                fmt::format("{} has the share of {} in the backup of {}.", opts.data_dir, opts.node,
                            format_precise_time(report->milliseconds)));
   if (nodes.size() > 1)
-    std::cerr << "\nRun the same command for each other member. The cluster begins when all of them have started.";
+    std::cerr << "\nRun the same command for each other member. The cluster starts once all of them are running.";
   std::cerr << "\nStart this node with --data-dir " << opts.data_dir << " --node-name " << opts.node
             << " --initial-members " << member_list(nodes) << '\n';
 }

@@ -232,7 +232,7 @@ void backup_copier::copy_log(open_backup& to, partition_id id, const std::vector
 
 /// A replica that has been removed from the map lingers for the archive, but has no leader to confirm a time.
 void backup_copier::copy_last_entries(open_backup& to, partition_id id) {
-  copy_failure failed{id, "A merge or removal has ended it before its last entries were copied. "};
+  copy_failure failed{id, "It was merged or removed before its last entries were copied. "};
   auto may_have_entries = false;
   for (auto host : hosts_of(id, to.writer.map())) {
     auto* node = connect(host, failed.reasons);

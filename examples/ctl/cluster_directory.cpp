@@ -126,7 +126,7 @@ cluster_directory::~cluster_directory() {
 
 void cluster_directory::load() {
   if (!has("credentials"))
-    throw rejection(path_of("credentials") + " does not exist: name the directory that init has written");
+    throw rejection(path_of("credentials") + " does not exist: name the directory that init created");
   std::istringstream lines{read("credentials")};
   for (std::string line; std::getline(lines, line);)
     if (rows.push_back(parse_row(line)); rows.back().words.size() == 1)
@@ -266,7 +266,7 @@ void cluster_directory::finish(const options& opts, const std::string& steps) {
 certificate_authority cluster_directory::signer() const {
   if (cluster.empty() || !has("authority.key"))
     throw rejection("a certificate needs authority.key and cluster.json in " + path_.string()
-                    + ": name the directory that init has written, or use --proof token");
+                    + ": name the directory that init created, or use --proof token");
   return {{read("authority.pem"), read("authority.key")}, password_};
 }
 

@@ -64,7 +64,7 @@ void apply_config_file(CLI::App& app, const std::string& path) {
     if (std::ranges::count(names, each.name) == 0) {
       auto suggestion = similar_name(each.name, names);
       throw wrong_usage(
-        each.rejection("is no option for this file. ").message
+        each.rejection("is not an option of this file. ").message
         + (suggestion.empty() ? "See \"Connection\" in: kommanderctl --help" : "Did you mean " + suggestion + "?"));
     }
     auto* option = app.get_option("--" + each.name);
@@ -89,7 +89,7 @@ std::string read_token(const std::string& path) {
 void choose_security(security_config& security) {
   // The node would just close the connection without saying why.
   if (auto expiry = certificate_expiry(security.certificate_file); expiry && *expiry < std::time(nullptr))
-    throw wrong_usage("--certificate: " + security.certificate_file + " has expired on " + format_date(*expiry)
+    throw wrong_usage("--certificate: " + security.certificate_file + " expired on " + format_date(*expiry)
                       + ". Make a new one: kommanderctl credential add DIRECTORY NAME --renew");
   security.mode = !security.shared_secret_file.empty() ? auth_mode::shared_secret
                   : !security.certificate_file.empty() ? auth_mode::mutual_tls

@@ -119,7 +119,7 @@ void remove_credential(const options& opts) {
   }
   auto administers = [](const credential_row& x) { return !x.words.empty() && x.words[1] == "administer"; };
   if (administers(row) && std::ranges::count_if(directory.rows, administers) == 1)
-    throw rejection(args.name + " is the last credential that administers: add another one first");
+    throw rejection(args.name + " is the last credential with the permission administer: add another one first");
   confirm(opts, "Revoke the credential " + args.name + ", and delete its files in " + args.path
                   + "? The data of the cluster stay.");
   directory.revoke(args.name);

@@ -177,7 +177,7 @@ public:
     declare_disk();
     declare_init();
     declare_credentials();
-    add(setup_group, "completion", "Print the completion for bash", nullptr, access_level::none);
+    add(setup_group, "completion", "Print the bash completion script", nullptr, access_level::none);
     add("", "names", "Print the names of the members", show_names, access_level::monitor);
   }
 
@@ -318,7 +318,7 @@ private:
     auto parse_value = [&out = out_](const std::string& digits) {
       auto expected = kommander::kv::parse_revision(digits);
       if (!expected)
-        throw CLI::ValidationError{"--if-revision", "\"" + digits + "\" is no revision. Use that of get --json"};
+        throw CLI::ValidationError{"--if-revision", "\"" + digits + "\" is not a revision. Use one from get --json"};
       out.store.expected = expected->value();
     };
     return command.add_option_function<std::string>("--if-revision", parse_value, "Only if the key has this revision")
@@ -379,7 +379,7 @@ private:
                              access_level::write);
     lock_command.add_option("NAME", out_.key, "Key of the lock, such as locks/report")->required();
     // A shorter lease would leave no time for renewals.
-    add_duration(lock_command, "--ttl", out_.store.ttl, "Time for which a dead holder keeps the lock (default: 15s)",
+    add_duration(lock_command, "--ttl", out_.store.ttl, "How long a dead holder keeps the lock (default: 15s)",
                  std::chrono::seconds{1}, kommander::kv::ttl_max);
     add_duration(lock_command, "--wait", out_.store.wait,
                  "Exit with 1 if the lock is not free in this time (default: no limit)", {}, kommander::kv::ttl_max);
@@ -391,7 +391,7 @@ private:
     constexpr auto permission = access_level::monitor;
     add(monitoring_group, "status", "Show members, problems and operations on one screen", show_status, permission);
     add(monitoring_group, "health", "Show the findings. Exit status 1: there is an outage", show_health, permission);
-    auto& top = add(monitoring_group, "top", "Show rates and latencies, and refresh them", show_top, permission);
+    auto& top = add(monitoring_group, "top", "Show rates and latencies, refreshed continuously", show_top, permission);
     add_duration(top, "--interval", out_.interval, "Refresh interval (default: 2s)", std::chrono::milliseconds{100},
                  std::chrono::hours{1});
     top.add_option("--count", out_.pages, "Number of refreshes (default: unlimited on a terminal, else 1)")
@@ -399,7 +399,7 @@ private:
     auto& events = add(monitoring_group, "events", "Show the events of a node as they occur", show_events, permission);
     add_member(events);
     add_count(events);
-    add_member(add(monitoring_group, "metrics", "Show the metrics of a node, as Prometheus reads them", show_metrics,
+    add_member(add(monitoring_group, "metrics", "Show the metrics of a node in the Prometheus format", show_metrics,
                    permission));
     add_member(
       add(monitoring_group, "settings", "Show the settings of a node", show_settings, access_level::administer));
@@ -414,7 +414,7 @@ private:
 
   void declare_members() {
     constexpr auto permission = access_level::administer;
-    auto& member = add_object(object_group, "member", "List the members, prepare their stop, remove them");
+    auto& member = add_object(object_group, "member", "List, drain and remove members");
     add(member, "list", "List the members", show_members, access_level::monitor);
     auto& stop = add(member, "can-stop", "Check whether the others have caught up. Exit status 1: no", can_stop,
                      access_level::monitor);
@@ -481,7 +481,7 @@ private:
     add_partition(transfer_command);
     transfer_command.add_option("NODE", out_.node, "New leader (default: the most complete replica)");
     auto& reseed_command =
-      add(partition, "reseed", "Replace the state of one replica by the leader's state", reseed_replica, permission);
+      add(partition, "reseed", "Replace the state of one replica with the leader's", reseed_replica, permission);
     reseed_command.add_option("NODE", out_.node, "Name or number of the member with the wrong state")->required();
     add_partition(reseed_command);
   }
@@ -552,7 +552,7 @@ private:
       ->option_text("NAME");
     for (auto* command : {&list_command, &show_command, &problems}) {
       add_count(*command);
-      command->footer("Unless it administers, the credential needs the grant inspect.");
+      command->footer("The credential also needs the grant inspect, unless it has the permission administer.");
     }
     for (auto* command :
          {&add(actor, "retry", "Retry messages, timers or effects now", retry_actor_problems, access_level::administer),
@@ -589,8 +589,8 @@ private:
     command.add_flag("--total", args.prints_total, "Print only the number of matching entries")
       ->excludes(states)
       ->excludes("--count");
-    command.footer("Write values without JSON quotes: charging, 42, true, 2030-01-01T00:00:00Z, or an actor's name.\n"
-                   "Unless it administers, the credential needs the grant inspect.");
+    command.footer("Write values without JSON quotes: charging, 42, true, 2030-01-01T00:00:00Z, or an actor's "
+                   "name.\nThe credential also needs the grant inspect, unless it has the permission administer.");
   }
 
   void declare_send_all(CLI::App& actor) {
@@ -698,7 +698,7 @@ private:
     auto& follow = add_copy(backup, "follow", "Archive the logs continuously, for restores to any time", follow_cluster,
                             "Directory of the archive");
     follow.get_option("DIR")->check(reject_pipe);
-    add_duration(follow, "--keep", out_.keep, "Delete backups that have ended this long ago, such as 7d",
+    add_duration(follow, "--keep", out_.keep, "Delete backups that ended this long ago, such as 7d",
                  std::chrono::seconds{1}, std::chrono::days{36'500});
     auto& salvage = add_copy(backup, "salvage", "Build a backup from the survivors of lost majorities", salvage_cluster,
                              "New directory for the backup");
@@ -738,13 +738,12 @@ private:
     restoration.footer("Run it on each node, with the options that the node then starts with:\n"
                        "  kommanderctl backup restore monday --data-dir data --node-name n1 \\\n"
                        "    --initial-members n1@10.0.0.1:4000,n2@10.0.0.2:4000,n3@10.0.0.3:4000");
-    add(backup, "resume", "Show the open work of restored durable actors, and let it run", resume_cluster,
+    add(backup, "resume", "Show the pending work of restored durable actors, and resume it", resume_cluster,
         access_level::administer);
   }
 
   void declare_disk() {
-    auto& disk =
-      add_object(object_group, "disk", "Work on the log of a stopped node, also after the loss of a majority");
+    auto& disk = add_object(object_group, "disk", "Inspect, convert or recover the log of a stopped node");
     auto add_offline = [&](const char* name, const char* text, runner run) {
       auto& command = add(disk, name, text, run, access_level::none);
       add_directory(command, "--data-dir", out_.data_dir, "Data directory, as for the server");
@@ -762,7 +761,7 @@ private:
       ->required()
       ->option_text("TEXT");
     recovery->add_flag("--force", out_.force, "Recover even if a majority may be alive, or this log may lack entries");
-    add_adapter(*add_offline("copy", "Replace a log by its copy for another storage adapter", copy_log), "--to-adapter",
+    add_adapter(*add_offline("copy", "Convert a log to another storage adapter", copy_log), "--to-adapter",
                 out_.target_adapter);
   }
 
@@ -774,8 +773,7 @@ private:
 
 } // namespace
 
-command_line::command_line()
-  : app{"Uses, shows and changes a Kommander cluster, through the client port of any node.", "kommanderctl"} {
+command_line::command_line() : app{"Manage a Kommander cluster through the client port of any node.", "kommanderctl"} {
   declare_common(app, out);
   declare_connection(app, raw, out);
   app.require_subcommand(1); // later words are then arguments, even if they match a command name

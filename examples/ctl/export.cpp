@@ -237,7 +237,7 @@ void export_backup(const options& opts) try {
   throw rejection(fmt::format("cannot write {}: {}", error.path1().string(), error.code().message()));
 } catch (const command_exit&) {
   if (is_interrupted) // an interrupted read would look like a truncated backup
-    throw rejection("the export was interrupted, and has written nothing");
+    throw rejection("the export was interrupted, and wrote nothing");
   throw;
 }
 

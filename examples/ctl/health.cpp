@@ -107,7 +107,7 @@ void show_health(const options& opts) {
                     {"findings", findings_json(cluster, report.findings)}});
   } else {
     if (report.takes_writes() && report.has_application_outage())
-      out.write("The application has an outage, although all partitions take writes.", tone::bad);
+      out.write("The application has an outage, although all partitions accept writes.", tone::bad);
     else if (report.takes_writes())
       out.write("All partitions take writes.", tone::good);
     else

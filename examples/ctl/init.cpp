@@ -144,7 +144,7 @@ std::string start_steps(const cluster_directory& directory, const std::vector<pl
 
 std::string scrape_configuration(const cluster_directory& directory) {
   auto home = "/etc/prometheus/" + directory.cluster;
-  std::string text = "# Configuration of Prometheus. The files of this directory belong into " + home + ".\n";
+  std::string text = "# Configuration of Prometheus. The files of this directory belong in " + home + ".\n";
   text += "scrape_configs:\n  - job_name: kommander-" + directory.cluster + "\n    scheme: https\n";
   text += "    tls_config: {ca_file: " + home + "/authority.pem}\n";
   text += "    authorization: {credentials_file: " + home + "/token}\n";
@@ -175,8 +175,9 @@ std::string create_cluster(cluster_directory& directory, const directory_options
                             : "\nEach partition has 3 replicas, so the cluster tolerates one failed node at a time.\n"
                               "To tolerate two, run this once it is up: kommanderctl partition replication 5\n";
   return args.path + " has the files of the cluster " + directory.cluster + ", with " + pluralize(nodes.size(), "node")
-         + ".\nKeep this directory, and keep it off the nodes: authority.key makes valid certificates.\n" + tolerance
-         + start_steps(directory, nodes) + "\nUse the cluster from this machine:\n  export KOMMANDER_CONFIG="
+         + ".\nKeep this directory, and keep it off the nodes: authority.key can issue valid certificates.\n"
+         + tolerance + start_steps(directory, nodes)
+         + "\nUse the cluster from this machine:\n  export KOMMANDER_CONFIG="
          + std::filesystem::absolute(directory.path_of("clients/admin/kommanderctl.conf")).string()
          + "\n  kommanderctl status\n\nConsole:      https://" + address_at(nodes[0], nodes[0].http_port)
          + "/\n  its token:  " + directory.path_of("clients/admin/token")
@@ -296,7 +297,7 @@ void init_cluster(const options& opts) {
     throw wrong_usage("name the cluster before its nodes: kommanderctl init ledger " + args.path);
   cluster_directory directory{args, tasks == 0};
   if (tasks > 0 && directory.cluster.empty())
-    throw rejection(directory.path_of("cluster.json") + " does not exist: name the directory that init has written");
+    throw rejection(directory.path_of("cluster.json") + " does not exist: name the directory that init created");
   for (const auto& name : args.host_names) {
     if (std::ranges::count(directory.host_names, name) > 0)
       continue;

@@ -47,7 +47,8 @@ held_lock await_lock(const kv::store& keys, const options& opts, std::chrono::mi
     for (auto is_first = true;; is_first = false) {
       auto next = watch.next(deadline);
       if (!next)
-        throw rejection("another process has the lock, and the command has not run. See: kommanderctl get " + opts.key);
+        throw rejection("another process holds the lock, so the command did not run. See: kommanderctl get "
+                        + opts.key);
       if (!next->ok() && is_first)
         throw store_error("the wait for the lock " + opts.key, next->error(), false);
       if (!next->ok())
@@ -94,11 +95,10 @@ void run_with_lock(const options& opts) {
     held.requested_at = now;
   auto result = hold_lock(keys, guard, held, period);
   if (result.interrupted)
-    throw command_exit{
-      exit_status::outcome_unknown,
-      "the lock " + opts.key
-        + " is lost, or its lease was not renewed in time. The command may have done a part of its work, and "
-          "does not run now. See: kommanderctl status"};
+    throw command_exit{exit_status::outcome_unknown,
+                       "the lock " + opts.key
+                         + " is lost, or its lease was not renewed in time. The command is no longer running, but may "
+                           "have done part of its work. See: kommanderctl status"};
   auto released = keys.revoke(held.written.lease);
   if (!released && kv::rejection_of(released.error()) == kv::rejection_code::no_lease)
     std::cerr << "The lock " << opts.key << " was removed before its release." << std::endl;

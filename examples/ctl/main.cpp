@@ -38,12 +38,11 @@ int main(int argc, char** argv) {
     options.run(options);
     if (auto error = ctl::flush_output())
       throw ctl::command_exit{ctl::exit_status::outcome_unknown,
-                              "the command has run, but its output is incomplete: " + error.message()};
+                              "the command ran, but its output is incomplete: " + error.message()};
     return 0;
   } catch (const ctl::command_exit& result) {
     return report(result, wants_json);
   } catch (const std::exception& error) {
-    return report({ctl::exit_status::outcome_unknown, std::string{"the command has failed: "} + error.what()},
-                  wants_json);
+    return report({ctl::exit_status::outcome_unknown, std::string{"the command failed: "} + error.what()}, wants_json);
   }
 }

@@ -225,10 +225,11 @@ void remove_node(const options& opts) {
   screen out;
   if (opts.json)
     return out.write_json({{"node", name}, {"left", node.ok()}});
-  out.write(name + " is no longer a member." + (node ? " It still runs: stop it, and empty its data directory." : ""));
-  out.write(
-    "If init has set it up, its machine can still administer. End that: kommanderctl credential remove DIRECTORY root@"
-    + name);
+  out.write(name + " is no longer a member."
+            + (node ? " It is still running: stop it, and empty its data directory." : ""));
+  out.write("If init set it up, its machine can still administer the cluster. To revoke that: kommanderctl credential "
+            "remove DIRECTORY root@"
+            + name);
   out.write("To let it join again: kommanderctl member admit " + name);
 }
 

@@ -255,7 +255,7 @@ options parse(int argc, char** argv) {
     scan.report_parse_error(error);
   }
   if (!scan.command().parsed())
-    scan.usage_error("an option lacks its value");            // CLI11 takes the word after "--name=" as the value
+    scan.usage_error("an option is missing its value");       // CLI11 takes the word after "--name=" as the value
   if (info.run == find_actors && scan.arguments().size() > 2) // CLI11 has split a value such as "[a,b]"
     out.find.values.assign(scan.arguments().begin() + 2, scan.arguments().end());
   out.run = info.run;
@@ -271,7 +271,7 @@ void confirm(const options& opts, const std::string& prompt) {
   if (opts.yes)
     return;
   if (isatty(STDIN_FILENO) == 0)
-    throw wrong_usage(prompt + " There is no terminal to confirm on: add --yes");
+    throw wrong_usage(prompt + " There is no terminal to ask for confirmation: add --yes");
   std::cerr << escaped(prompt) << " [y/N] " << std::flush;
   std::string response;
   std::getline(std::cin, response);

@@ -285,7 +285,7 @@ void set_replication(const options& opts) {
   });
   auto limit =
     opts.factor > voters ? " Until more nodes join, there are only " + pluralize(voters, "replica") + "." : "";
-  report_change(opts, accepted, "The new number of replicas is in force." + limit);
+  report_change(opts, accepted, "The new number of replicas is in effect." + limit);
 }
 
 } // namespace ctl

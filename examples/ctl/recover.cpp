@@ -28,7 +28,7 @@ kommander::data_directory lock_data_dir(const options& opts) {
 failure_or<copy_report> copy_beside(const options& opts, const std::string& directory, const std::string& target) {
   struct stat log_stat {};
   if (::stat(directory.c_str(), &log_stat) != 0 || ::mkdir(target.c_str(), S_IRWXU) != 0)
-    throw rejection(errno == EEXIST ? target + " is left from an interrupted copy: delete it"
+    throw rejection(errno == EEXIST ? target + " is left over from an interrupted copy: delete it"
                                     : "cannot create " + target + ": " + std::strerror(errno));
   if (::geteuid() == 0 && ::lchown(target.c_str(), log_stat.st_uid, log_stat.st_gid) != 0)
     return failure{status::storage_failed, "cannot give " + target + " to the log's owner: " + std::strerror(errno)};
@@ -105,8 +105,8 @@ void print(const options& opts, const recovery_report& report) {
 /// Prints to standard error, so that `--json` stays valid.
 void print_next_steps(const recovery_request& request, const recovery_report& report) {
   std::cerr << "\nRecovered, with the new id " << report.cluster << ". Now start this server as before.\n"
-            << "Start all other servers as before, but with an EMPTY data directory. They join by themselves.\n"
-               "Do not run this command on any of them.\n";
+            << "Start all other servers as before, but with an EMPTY data directory. They join automatically.\nDo not "
+               "run this command on any of them.\n";
   for (const auto& member : request.members)
     if (member.id != report.node)
       std::cerr << "  empty the data directory of " << member.name << " at " << to_string(member.address) << '\n';
@@ -153,7 +153,7 @@ void recover(const options& opts) {
                "If any other member still runs or is started again with its old log, there\n"
                "are TWO CLUSTERS of this name. Stop all other members and delete their logs.\n"
             << (opts.force ? "--force is set: some checks are skipped.\n" : "");
-  confirm(opts, "Recover the cluster with this log?");
+  confirm(opts, "Recover the cluster from this log?");
   recovery_request request;
   auto files = lock_data_dir(opts);
   ownership_guard owner{files.log()};

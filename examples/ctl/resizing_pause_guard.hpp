@@ -67,7 +67,7 @@ private:
       if (std::ranges::count(report.findings, kommander::finding_code::operation_stalled, &kommander::finding::code) > 0
           || !report.takes_writes())
         return;
-      std::cerr << "waiting for the end of operation " << to_string(id) << std::endl;
+      std::cerr << "waiting for operation " << to_string(id) << std::endl;
     }
   }
 

@@ -381,7 +381,7 @@ private:
 void print_job_message(const options& opts, const job_message& message) {
   const auto* state = message.is_in_doubt ? "in_doubt" : name_of(message.state);
   auto name = is_utf8(message.actor) ? actor_json(message.actor) : actor_json{{"base64", to_base64(message.actor)}};
-  auto reason = message.reason.empty() ? "a run has ended before its response" : message.reason;
+  auto reason = message.reason.empty() ? "a run ended before its response arrived" : message.reason;
   if (opts.json)
     std::cout << fmt::format(R"({{"state":"{}","line":{},"name":{},"reason":{}}})", state, message.line,
                              escaped_json(name.dump()), value{reason}.json());

@@ -25,14 +25,14 @@ std::string no_cluster_message(const membership& view, const node_status& node) 
                         + to_string(member.address));
   std::ranges::sort(missing, natural_less);
   auto text = "the node with the Raft port " + to_string(node.self.address)
-              + " is still starting, or belongs to no cluster yet. ";
+              + " is still starting, or does not belong to a cluster yet. ";
   if (!missing.empty())
     text += "It has no connection to " + join_names(missing) + ". ";
   if (!node.rejections.empty())
     text += node.rejections.front() + ". ";
   return text
-         + "A new cluster begins when all its initial members run and agree; the log of the node has details. If the "
-           "node joins a cluster or has an empty disk, ask another node";
+         + "A new cluster starts once all its initial members are running and agree; see the node's log for details. "
+           "If the node joins a cluster or has an empty disk, ask another node";
 }
 
 } // namespace
@@ -96,7 +96,7 @@ failure_or<raft_actor> session::connect_within_cluster(const endpoint& address) 
   if (status->random_cluster_id != cluster_id_) {
     connections_.erase(address);
     return failure{status::errored,
-                   to_string(address) + " belongs to another cluster than the first node that responded"};
+                   to_string(address) + " belongs to a different cluster than the first node that responded"};
   }
   verified_.insert(address);
   return node;
@@ -155,7 +155,8 @@ raft_actor session::any_node() {
   }
   if (stale_node) {
     std::call_once(warned_, [] {
-      std::cerr << "Only a node that has failed, leaves or has left the cluster responds, so its view may be stale.\n";
+      std::cerr
+        << "The only responding node has failed, is leaving or has left the cluster, so its view may be stale.\n";
     });
     return stale_node;
   }

@@ -187,7 +187,7 @@ kommander::response_of<Request> session::read(const Request& request, std::chron
     cause = response.error();
     forget(node);
   }
-  throw command_exit{exit_status::unreachable, "no node responds to the request: " + cause.message};
+  throw command_exit{exit_status::unreachable, "no node responded to the request: " + cause.message};
 }
 
 } // namespace ctl

@@ -96,7 +96,7 @@ std::string read_input(const std::string& path, std::size_t bytes_max) {
   if (file == nullptr || std::ferror(file) != 0)
     throw wrong_usage(name + " cannot be read: " + std::strerror(error));
   if (content.size() > bytes_max)
-    throw rejection(name + " has more than " + std::to_string(bytes_max) + " bytes, which is the limit. Divide it");
+    throw rejection(name + " has more than " + std::to_string(bytes_max) + " bytes, which is the limit. Split it");
   return content;
 }
 

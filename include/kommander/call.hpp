@@ -172,7 +172,7 @@ failure_or<Response> call_unchecked(const Handle& receiver, Request request, std
   if constexpr (!detail::is_sendable<Handle, Request>) {
     return detail::report_misuse<Handle, Request>();
   } else {
-    failure_or<Response> received{failure{status::errored, "the receiver has sent a response of another type"}};
+    failure_or<Response> received{failure{status::errored, "the receiver sent a response of the wrong type"}};
     std::chrono::milliseconds timeout{0};
     if constexpr (requires { request.timeout; })
       timeout = request.timeout;

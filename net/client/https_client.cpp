@@ -40,7 +40,7 @@ failure_or<std::function<std::string()>> secure_https_client(ssl_ctx_st& context
                                                              const std::string& host) {
   static const auto slot = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, release_https_peer);
   if (SSL_CTX_get_ex_data(&context, slot) != nullptr)
-    return invalid_argument("the context has its rules already: use a new context for each host");
+    return invalid_argument("the context is already configured: use a new context for each host");
   SSL_CTX_set_verify(&context, SSL_VERIFY_PEER, nullptr);
   const auto& settings = security.security;
   auto files = net::read_tls_files(settings);
@@ -57,7 +57,7 @@ failure_or<std::function<std::string()>> secure_https_client(ssl_ctx_st& context
   peer->node = security.node;
   auto owner = std::make_unique<https_peer_ptr>(peer);
   if (SSL_CTX_set_ex_data(&context, slot, owner.get()) != 1)
-    return failure{status::errored, "TLS: a connection cannot be prepared: " + net::take_openssl_reason()};
+    return failure{status::errored, "TLS: cannot set up a connection: " + net::take_openssl_reason()};
   SSL_CTX_set_cert_verify_callback(&context, verify_https_peer, owner.release()->get());
   return std::function<std::string()>{[peer] {
     std::lock_guard guard{peer->mutex};

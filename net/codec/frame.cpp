@@ -80,7 +80,7 @@ caf::error check_frame(const frame& content) {
   if (content.kind != frame_kind::fragment)
     return content.fragment_offset == 0 && content.fragment_total == 0
              ? caf::error{}
-             : bad("frame: it is no fragment, but has an offset or total size");
+             : bad("frame: it is not a fragment, but has an offset or total size");
   if (content.body.size() > content.fragment_total
       || content.fragment_offset > content.fragment_total - content.body.size())
     return bad("frame: a fragment exceeds its message");

@@ -186,7 +186,7 @@ failure_or<std::vector<raft_message>> decode_messages(const bytes& body, raft_id
     auto kind = in.get_byte();
     if (kind >= std::variant_size_v<raft_message_body>)
       return failure{status::errored, "a message of kind " + std::to_string(kind) + " at byte " + std::to_string(offset)
-                                        + ": this node knows none of that kind"};
+                                        + ": this node does not know that kind"};
     raft_message x{{}, from, to, {}, {}};
     in(x.partition, x.term);
     in.alternative(x.body, kind);

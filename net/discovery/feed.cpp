@@ -53,7 +53,7 @@ void contact_feed::close() {
 }
 
 failure already_started() {
-  return invalid_argument("the discovery has been started before: create one for each node");
+  return invalid_argument("the discovery has already been started: create one for each node");
 }
 
 failure invalid_option(const std::string& name, const std::string& value, const std::string& rule) {

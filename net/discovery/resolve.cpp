@@ -34,7 +34,7 @@ resolution failed_resolution(const std::string& name, int code, int system_code)
   resolution failed;
   failed.responded = code == EAI_NONAME || code == EAI_NODATA;
   failed.problem = "host name '" + name
-                   + "' is not resolved: " + (code == EAI_SYSTEM ? std::strerror(system_code) : gai_strerror(code));
+                   + "' cannot be resolved: " + (code == EAI_SYSTEM ? std::strerror(system_code) : gai_strerror(code));
   return failed;
 }
 

@@ -177,7 +177,7 @@ public:
 
   failure_or<endpoint> start(caf::actor_system& system, transport_context context) override {
     if (system_ != nullptr)
-      return invalid_argument("the transport has been started already");
+      return invalid_argument("the transport has already been started");
     if (!network_)
       return invalid_argument("an in-process transport needs a network: in_process_network::make()");
     // There is no real port; any number will do.

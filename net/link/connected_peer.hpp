@@ -52,7 +52,7 @@ public:
                               const transport_context& node, time_point now) {
     if (node.is_member && node.is_member(duplicate_node.node) && !node.is_member(identity_.node)
         && (!node.check_peer || node.check_peer(duplicate_node, address).empty()))
-      return "it is no member, and the member with its name connects from " + to_string(address);
+      return "it is not a member, and the member with its name connects from " + to_string(address);
     contended_since_ = contended_since_.value_or(now);
     if (start_from_same_disk(duplicate_node) > identity_.start && now - *contended_since_ >= node.renewal_time_max)
       return "it has not renewed its start record, and another process has its disk";

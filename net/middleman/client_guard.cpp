@@ -392,7 +392,7 @@ private:
       permit_.reset();
       for (auto& read : std::exchange(reads_, {}))
         if (read.audit_outcome)
-          read.audit_outcome({status::stopping, "the connection has ended before the request has started"});
+          read.audit_outcome({status::stopping, "the connection closed before the request started"});
     }
     for (; !reads_.empty() && (permit_ || has_space_for_response()); reads_.pop_front()) {
       auto& next = reads_.front();
@@ -463,7 +463,7 @@ private:
                                  caf::message& reply) {
     auto found = cafx::take<Response>(response);
     if (!found)
-      return {status::errored, "the node has sent a response of another type"};
+      return {status::errored, "the node sent a response of the wrong type"};
     auto verdict = failure_of(*found);
     if constexpr (has_problem_details<Response>)
       *found = visible_part(std::move(*found), details);

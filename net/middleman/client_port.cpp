@@ -75,7 +75,7 @@ net::resolution addresses_of(caf::scoped_actor& self, const std::string& host, s
   net::resolution found;
   self->request(net::spawn_lookup(self->system(), net::resolve), time_left(end), net::look_up{host})
     .receive([&](const net::resolution& response) { found = response; },
-             [&](const caf::error&) { found.problem = "host name '" + host + "' is not resolved in time"; });
+             [&](const caf::error&) { found.problem = "host name '" + host + "' was not resolved in time"; });
   return found;
 }
 
@@ -84,7 +84,7 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
                                   std::chrono::milliseconds timeout) {
   auto& system = self->system();
   if (!await_connection_cleanup(access, timeout))
-    return cannot_connect(target.where, "the network's thread does not respond");
+    return cannot_connect(target.where, "the network thread is not responding");
   auto connection = net::dial(access, target, limits);
   if (!connection.ok())
     return connection.error();
@@ -98,7 +98,7 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
         if (actor && std::ranges::includes(interface, system.message_types<log_actor>()))
           response = caf::actor_cast<raft_actor>(actor);
         else
-          response = cannot_connect(target.where, "there is no client port of a Kommander node of this version");
+          response = cannot_connect(target.where, "this is not the client port of a Kommander node of this version");
       },
       [&](const caf::error& error) {
         is_interrupted = error == caf::sec::connection_timeout; // in CAF 1.x, each heartbeat aborts pending connects

@@ -91,7 +91,7 @@ private:
       .then(
         [this](const caf::node_id&, const caf::strong_actor_ptr& remote, const std::set<std::string>& interface) {
           if (!remote || interface != gateway_interface())
-            return finish({}, "no node of a Kommander cluster listens at this port");
+            return finish({}, "no Kommander node is listening on this port");
           send_hello(remote);
         },
         [this, dialed = connection_](const caf::error& error) {

@@ -104,7 +104,7 @@ void peer_link_impl::connect_to(const resolution& peer) {
 
 void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std::set<std::string>& interface) {
   if (!remote || interface != gateway_interface())
-    return mark_down("no node of a Kommander cluster listens at this port");
+    return mark_down("no Kommander node is listening on this port");
   remote_gateway_ = remote;
   monitor(remote_gateway_);
   phase_ = phase::greeting;

@@ -63,7 +63,7 @@ private:
     payload = std::move(*allowed);
     return done{};
   } catch (...) {
-    return failure{status::unauthorized, "the application has thrown while it checked the keys of the request"};
+    return failure{status::unauthorized, "the application threw while checking the keys of the request"};
   }
 
   failure_or<done> authorize_service(use kind) const {

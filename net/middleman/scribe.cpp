@@ -493,7 +493,7 @@ std::string scribe::rejection_reason(const caf::error& error) const {
     return "its " + std::string{cafx::setting_prefix}
            + "middleman.app-identifiers has none of this process: give all nodes and clients a common one";
   if (auth_error_.empty() && is_authenticating_ && error == caf::sec::disconnect_during_handshake)
-    return "it has closed the connection during the authentication: check that both sides have the same secret";
+    return "it closed the connection during authentication: check that both sides have the same secret";
   return auth_error_;
 }
 
@@ -511,10 +511,10 @@ std::string scribe::explain(const caf::error& error) const {
   if (error != caf::sec::disconnect_during_handshake)
     return cafx::describe(loop_.system(), error);
   if (!stream_.was_established())
-    return "no process accepts the connection";
-  return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
-         "authentication (for kommanderctl: --certificate or --client-secret-file). A port that is flooded with "
-         "connections also does this";
+    return "no process is accepting the connection";
+  return "it closed the connection during the handshake: check the port, the cluster id and the mode of authentication "
+         "(for kommanderctl: --certificate or --client-secret-file). A port that is flooded with connections also does "
+         "this";
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps

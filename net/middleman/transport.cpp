@@ -67,7 +67,7 @@ private:
 
 failure_or<endpoint> middleman_transport_impl::start(caf::actor_system& system, transport_context context) {
   if (port_)
-    return invalid_argument("the transport has been started already, at " + to_string(port_->where()));
+    return invalid_argument("the transport has already been started, at " + to_string(port_->where()));
   auto access = access_network(system);
   if (!access.ok())
     return access.error();
@@ -75,7 +75,7 @@ failure_or<endpoint> middleman_transport_impl::start(caf::actor_system& system, 
   auto state = access->state;
   if (state->has_node.exchange(true))
     return invalid_argument(
-      "this actor system runs a node already. CAF would give both the same identity, and other nodes would reject one "
+      "this actor system already runs a node. CAF would give both the same identity, and other nodes would reject one "
       "of them: start each node in an actor system of its own, or stop the first one before");
   auto where = open(system, std::move(*access), std::move(context));
   if (!where.ok())

@@ -81,7 +81,7 @@ public:
       copy_span(each, record);
     }
     if (exporter_->Export({records.data(), records.size()}) != otel::sdk::common::ExportResult::kSuccess)
-      throw std::runtime_error{"the OTLP export has failed; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT"};
+      throw std::runtime_error{"the OTLP export failed; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT"};
   }
 
 private:

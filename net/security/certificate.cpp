@@ -112,7 +112,7 @@ failure_or<done> check_validity(const X509& certificate) {
                    "the certificate of \"" + subject_of(certificate) + "\" is not valid before " + to_text(begin)};
   if (until < 0)
     return failure{status::unauthorized,
-                   "the certificate of \"" + subject_of(certificate) + "\" has expired on " + to_text(end)};
+                   "the certificate of \"" + subject_of(certificate) + "\" expired on " + to_text(end)};
   return done{};
 }
 
@@ -144,7 +144,7 @@ failure_or<fingerprint> parse_pin(std::string_view text) {
   auto hash = from_hex(digits);
   if (!hash || hash->size() != out.size())
     return invalid_argument("pinned_certificates: \"" + printable(text)
-                            + "\" is no SHA-256: set 64 hexadecimal digits");
+                            + "\" is not a SHA-256 digest: set 64 hexadecimal digits");
   hash->copy(reinterpret_cast<char*>(out.data()), out.size());
   return out;
 }

@@ -108,7 +108,7 @@ std::string read_credential(const std::vector<std::string>& words, credential& t
 /// Each name, token and certificate may appear on only one line, so that line order does not matter.
 std::string check_duplicates(const credential& x, std::set<std::string>& seen) {
   if (!seen.insert("name " + x.name).second)
-    return "an earlier line has the name " + x.name + ": write all its proofs into one line";
+    return "an earlier line has the name " + x.name + ": put all its proofs on one line";
   for (const auto* hashes : {&x.tokens, &x.certificates})
     for (const auto& hash : *hashes)
       if (!seen.insert(hash).second)
@@ -185,7 +185,7 @@ failure_or<std::vector<credential>> parse_credentials(std::string_view text) {
     if (violation.empty())
       violation = check_duplicates(all.back(), seen);
     if (!violation.empty())
-      return invalid_argument("has a mistake in line " + std::to_string(number) + ": " + violation);
+      return invalid_argument("has an error on line " + std::to_string(number) + ": " + violation);
   }
   if (all.empty()) // an editor may be writing the file
     return invalid_argument("it has no credential: add one, or the line \"* none\" to reject all callers");
@@ -300,8 +300,8 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
     if (!table)
       return unauthenticated_caller(proof.address, "the node knows no tokens, because it has no credentials file");
     if (proof.token == short_token_marker)
-      return unauthenticated_caller(proof.address, "the token has fewer than 16 characters, so it counts as wrong. "
-                                                   "The command kommanderctl credential add makes a valid one");
+      return unauthenticated_caller(proof.address, "the token has fewer than 16 characters, so it is invalid. Create a "
+                                                   "valid one with kommanderctl credential add");
     auto found = table->by_token.find(proof.token);
     return found != table->by_token.end()
              ? as(*found->second)

@@ -215,7 +215,7 @@ failure_or<done> secret_channel::check(const greeting& received) const {
 failure_or<done> secret_channel::check_greeting_node_ids(const greeting& received) const {
   auto is_node = settings_->purpose == channel_purpose::nodes || dials();
   if (is_node != static_cast<bool>(received.from))
-    return reject(is_node ? "it does not tell its node id"
+    return reject(is_node ? "it did not send its node id"
                           : "a client must not use the id of " + node_label(received.from));
   if (received.from && received.from == settings_->self)
     return reject("it claims to be this node, " + to_string(received.from));

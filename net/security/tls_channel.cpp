@@ -81,7 +81,7 @@ tls_channel::tls_channel(tls_context_ptr context, channel_side side, raft_id exp
     failure_ =
       failure{status::errored, "TLS: certificate_file is not set, but accepting connections requires a certificate"};
   else if (!prepare(host) && !failure_)
-    failure_ = failure{status::errored, "TLS: a connection cannot be prepared: " + take_openssl_reason()};
+    failure_ = failure{status::errored, "TLS: cannot set up a connection: " + take_openssl_reason()};
 }
 
 bool tls_channel::prepare(const std::string& host) {
@@ -219,7 +219,7 @@ failure tls_channel::rejection(int openssl_result) const {
   if (!verifier_.rejection().empty())
     return {code, "TLS: " + verifier_.rejection()};
   if (SSL_get_error(ssl_.get(), openssl_result) == SSL_ERROR_ZERO_RETURN)
-    return {code, "TLS: the peer has ended the session"};
+    return {code, "TLS: the peer closed the connection"};
   return {code, "TLS: " + take_openssl_reason()};
 }
 

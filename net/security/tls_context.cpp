@@ -68,7 +68,7 @@ failure_or<done> read_password(const security_config& settings, std::string& out
 std::string password_problem(const tls_files& files) {
   ERR_clear_error();
   return files.password.empty() ? "has a password: set private_key_password_file"
-                                : "does not open with the given password: correct private_key_password_file";
+                                : "cannot be decrypted with the given password: correct private_key_password_file";
 }
 
 /// Content of a PKCS #12 file.
@@ -228,7 +228,7 @@ std::string tls_context::trust_error(const tls_context& presented, int purpose, 
   auto good = X509_verify_cert(check.get()) == 1;
   ERR_clear_error();
   return good ? ""
-              : std::string{"no CA in ca_file vouches for it: "}
+              : std::string{"it is not signed by a CA in ca_file: "}
                   + X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
 }
 

@@ -17,7 +17,7 @@ failure_or<done> expect_host(const tls_rules& rules, X509_VERIFY_PARAM& paramete
     return done{};
   ERR_clear_error(); // not an IP address, so a host name
   if (X509_VERIFY_PARAM_set1_host(&parameters, host.c_str(), host.size()) != 1)
-    return failure{status::errored, "TLS: a connection cannot be prepared: " + take_openssl_reason()};
+    return failure{status::errored, "TLS: cannot set up a connection: " + take_openssl_reason()};
   return done{};
 }
 

@@ -256,10 +256,10 @@ CAF_TEST(a waiting node follows its current settings and says what it waits for)
     call(*node, stop{});
     return fails_with(response, words);
   };
-  CAF_CHECK(waits_with(true, "asks to join through"));
-  CAF_CHECK(waits_with(true, "asks to join through"));
+  CAF_CHECK(waits_with(true, "trying to join through"));
+  CAF_CHECK(waits_with(true, "trying to join through"));
   // Unlike the setting, the parts of an initial member may list only the other ones.
-  CAF_CHECK(waits_with(false, "a new cluster begins"));
+  CAF_CHECK(waits_with(false, "a new cluster starts"));
 }
 
 CAF_TEST(an initial member accepts settings that join its own cluster and no others) {

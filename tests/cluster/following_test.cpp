@@ -190,7 +190,7 @@ CAF_TEST(compacted entries end a feed with an error) {
     x.wait_until([&] { return x.status_of(number).first > log_index{1}; }, "the log is compacted");
   test_feed late{x, x.node(1), {.partition = one, .first = log_index{1}}};
   auto end = late.await_end();
-  CAF_CHECK(end.code == status::snapshot_required && has(end.reason, "entry 1 of partition 1 is compacted away"));
+  CAF_CHECK(end.code == status::snapshot_required && has(end.reason, "entry 1 of partition 1 has been compacted"));
   CAF_CHECK(late.heard->entries.empty());
 }
 
@@ -411,7 +411,7 @@ CAF_TEST(wrong options and positions of other clusters are rejected) {
   };
   CAF_CHECK(has(rejection({.first = log_index{4}}), "set partition"));
   CAF_CHECK(has(rejection({.key = "a", .keys = {1, 2}}), "set one of them"));
-  CAF_CHECK(has(rejection({.keys = {2, 1}}), "must ascend"));
+  CAF_CHECK(has(rejection({.keys = {2, 1}}), "must be ascending"));
   CAF_CHECK(has(rejection({.position = bytes{"17"}}), "cannot be read"));
   CAF_CHECK(has(rejection({.key = "a", .position = good.heard->position}), "set nothing else"));
   CAF_CHECK(has(rejection({.timeout = 0ms}), "at least 1 ms"));

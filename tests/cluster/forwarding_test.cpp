@@ -624,7 +624,7 @@ CAF_TEST(a proposal that throws is not a success and its retry names the removal
   x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");
   x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
   CAF_CHECK(fails_with(x.call(follower, request), status::rejected,
-                       "entry " + to_string(first.index) + " is removed: the state machine has thrown"));
+                       "entry " + to_string(first.index) + " is removed: the state machine threw"));
 }
 
 CAF_TEST(each rollback removes one of two entries with the same ticket) {

@@ -177,7 +177,7 @@ CAF_TEST(a timeout names the missing condition) {
   CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 does not run"));
   CAF_CHECK(contains(x.failure_of([&] { x.stop(0); }), "there is no node 0; the nodes are 1 to 3"));
   auto asked = x.ask<leader_result>(x.node(1), get_leader{data});
-  CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "does not run"));
+  CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "is not running"));
 }
 
 CAF_TEST(any node can be made the leader and the seed reproduces the run) {
@@ -228,7 +228,7 @@ CAF_TEST(a node that cannot lead is rejected with the cause) {
   CAF_REQUIRE(x.call(1, begin_maintenance(raft_id{2})).ok());
   CAF_CHECK(contains(why(2), "n2 is in maintenance"));
   x.isolate(3);
-  CAF_CHECK(contains(why(3), "has not taken over"));
+  CAF_CHECK(contains(why(3), "did not take over"));
   x.heal();
   x.move_leader(data, 3);
   x.crash(1);

@@ -105,8 +105,7 @@ CAF_TEST(a state machine that throws stops only its partition on its node) {
   std::size_t victim = 0;
   auto failed = [&] {
     for (std::size_t i = 1; i <= 3; ++i)
-      if (count(events[i - 1], "partition_failed 1: the state machine has thrown at entry " + to_string(response.index))
-          > 0)
+      if (count(events[i - 1], "partition_failed 1: the state machine threw at entry " + to_string(response.index)) > 0)
         victim = i;
     return victim > 0;
   };
@@ -229,7 +228,7 @@ CAF_TEST(after a restart the error names the entry that the state machine cannot
   CAF_CHECK_EQUAL(response.code, status::pending);
   auto range = to_string(response.index - 2) + " to " + to_string(response.index);
   auto is_told = [&] {
-    return count(events, "partition_failed 1: the state machine has thrown at one of the entries " + range) > 0;
+    return count(events, "partition_failed 1: the state machine threw at one of the entries " + range) > 0;
   };
   CAF_CHECK(cluster.scheduler.run_until(is_told, 30s));
   CAF_CHECK(cluster.stop(1).code == status::success);

@@ -227,7 +227,7 @@ CAF_TEST(an initial member and a changed setting are rejected with the remedy) {
     auto started = x.start(number);
     return started ? std::string{} : started.error().message;
   };
-  CAF_CHECK(has(rejection(1), "Begin the cluster without it"));
+  CAF_CHECK(has(rejection(1), "Start the cluster without it"));
   read_only = 4;
   x.start_all();
   CAF_REQUIRE(x.start(x.add_node()).ok());

@@ -141,9 +141,10 @@ CAF_TEST(invalid parts are omitted and strings become single lines) {
     return fault_of({{table, stock("other")}});
   };
   CAF_CHECK(has(fault_with([](auto& x) { x.name = "1st"; }), "the table \"1st\""));
-  CAF_CHECK(has(fault_with([](auto& x) { x.label = "node"; }), "no label is"));
+  CAF_CHECK(has(fault_with([](auto& x) { x.label = "node"; }), "no label may be"));
   CAF_CHECK(has(fault_with([](auto& x) { x.columns[0].name = "a b"; }), "letters, digits"));
-  CAF_CHECK(has(fault_with([](auto& x) { x.columns[0].name = "level"; }), "kommander_app_stock_level exists twice"));
+  CAF_CHECK(
+    has(fault_with([](auto& x) { x.columns[0].name = "level"; }), "kommander_app_stock_level is defined twice"));
   CAF_CHECK(seen_at(1).tables.size() == 1 && !has_metrics("app_stock") && has_metrics("app_other"));
   CAF_CHECK(has(fault_with([](auto& x) { x.name = "other"; }), "the same name"));
   CAF_CHECK(has(fault_with([](auto& x) { x.rows.push_back(x.rows[0]); }), "unique"));

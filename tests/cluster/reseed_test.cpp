@@ -158,7 +158,7 @@ CAF_TEST(a replica with a failed write does not start again) {
   faults->write = [](const partition_write& part) { return part.partition == p ? "the disk is broken" : ""; };
   x.propose(3);
   CAF_REQUIRE(x.wait_for([&] { return x.status_of(3).role == raft_role::failed; }));
-  CAF_CHECK(ends_with(x.respond(3, reseed{p}), status::errored, "a write to its log has failed"));
+  CAF_CHECK(ends_with(x.respond(3, reseed{p}), status::errored, "a write to its log failed"));
 }
 
 CAF_TEST(a reseed without a source is rejected and the replica continues with its state) {

@@ -221,7 +221,7 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"heartbeat-intervall=100ms", "heartbeat-intervall is not an option; the closest match is heartbeat-interval"},
     {"detached-wal-actors=true", "detached-wal-actors is not an option. --help lists"},
     {"config=other.conf", "config is only allowed on the command line"},
-    {"node_name=b", "node-name is also set in line 1"}};
+    {"node_name=b", "node-name is also set on line 1"}};
   for (const auto& [line, complaint] : all) {
     auto said = rejection_of("node-name = a\n" + line, "--kommander.config");
     CAF_MESSAGE(said);

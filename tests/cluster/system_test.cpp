@@ -180,7 +180,8 @@ CAF_TEST(a state machine gets the waiting entries of partition 0 when its slow e
   CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
   nodes.propose_with_retry(zero, "put", "waits"); // at the next leader
   CAF_REQUIRE(nodes.status_of(slow, zero).load.machine_stalled);
-  nodes.wait_until([&] { return nodes.status_of(slow, zero).failure.empty(); }, "the state machine responds again");
+  nodes.wait_until([&] { return nodes.status_of(slow, zero).failure.empty(); },
+                   "the state machine is responding again");
   nodes.check_replicas();
 }
 

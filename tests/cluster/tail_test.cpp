@@ -198,7 +198,7 @@ CAF_TEST(the leader names the side that rejects a snapshot) {
   CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 1s);
   x.watches[leader - 1]->mute_export = false;
   x.watches[victim - 1]->reject_import = true;
-  says("it has rejected the last snapshot");
+  says("it rejected the last snapshot");
   x.watches[victim - 1]->reject_import = false;
   x.check();
   CAF_CHECK_EQUAL(x.peer_of(leader, victim).problem, "");

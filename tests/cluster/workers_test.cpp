@@ -225,7 +225,7 @@ CAF_TEST(a worker that crashes or does not start returns and the diagnosis says 
   CAF_CHECK(x.task(x.follower(), "crash").code == status::replication_failed);
   CAF_CHECK(contains(x.findings(), "worker \"probe\" has crashed: ") && contains(x.findings(), "a wheel is off"));
   auto early = x.task(x.follower(), "early");
-  CAF_CHECK(early.code == status::no_worker && contains(early.reason, "its factory has thrown: no parts"));
+  CAF_CHECK(early.code == status::no_worker && contains(early.reason, "its factory threw: no parts"));
   CAF_CHECK(contains(x.findings(), "no parts"));
   x.only();
   CAF_CHECK(x.task(x.follower(), "hello").response.view() == "hello");

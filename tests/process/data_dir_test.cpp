@@ -124,7 +124,7 @@ CAF_TEST(a log on another disk stays there when it changes its adapter) {
   CAF_REQUIRE(one.terminate(0) == ending{});
   const std::vector<std::string> copy{"disk", "copy", "--data-dir", one.data_dir(0), "--to-adapter", "sqlite"};
   fs::create_directory(far + ".new");
-  CAF_CHECK(run_ctl(one, {}, copy).says("left from an interrupted copy"));
+  CAF_CHECK(run_ctl(one, {}, copy).says("left over from an interrupted copy"));
   fs::remove(far + ".new");
   CAF_CHECK(tool_succeeds(one, copy));
   CAF_CHECK(fs::is_symlink(one.wal_path(0)) && fs::exists(far + "/shard-0.sqlite"));

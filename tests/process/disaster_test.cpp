@@ -536,11 +536,11 @@ CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup)
     servers.kill(0);
     fs::remove_all(servers.data_dir(0));
     servers.start(0);
-    CAF_CHECK(archiver.comes_to_say("another cluster"));
+    CAF_CHECK(archiver.comes_to_say("a different cluster"));
     archiver.process.signal(SIGKILL);
     archiver.status();
     await_command(servers, "kommanderctl backup create nights/tuesday");
-    CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "another cluster"));
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "a different cluster"));
     CAF_CHECK(contains(run_script(servers, "kommanderctl backup check nights"), "tuesday is of another cluster"));
 
     cluster restored{store_nodes(1)};

@@ -108,7 +108,7 @@ CAF_TEST(a volume moves to another host while its old process hangs) {
     await_vote(servers, user, moved, {0, 1, 2});
     user.await_progress(100);
     old_process.signal(SIGCONT);
-    CAF_CHECK(eventually([&] { return servers.output_of(moved).find("takes no part") != std::string::npos; }));
+    CAF_CHECK(eventually([&] { return servers.output_of(moved).find("no longer participates") != std::string::npos; }));
     user.await_progress(100);
     for (std::size_t i = 0; i < servers.size(); ++i)
       await_vote(servers, user, i, {0, 1, 2});

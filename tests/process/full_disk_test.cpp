@@ -73,13 +73,14 @@ CAF_TEST(a server without a reserve continues by itself when its full disk has s
       disk.fill(0);
       user.run({true, 16, large_bytes});
       CAF_CHECK(eventually([&] { return user.status(0).disk_full; }));
-      CAF_CHECK(eventually([&] { return servers.output_of(0).find("the log waits for space") != std::string::npos; }));
+      CAF_CHECK(
+        eventually([&] { return servers.output_of(0).find("the log is waiting for space") != std::string::npos; }));
       CAF_CHECK_EQUAL(user.status(0).log_failure, "");
       user.run();
       disk.release();
       user.await_progress(100);
       user.drain();
-      CAF_CHECK(eventually([&] { return servers.output_of(0).find("verified again") != std::string::npos; }));
+      CAF_CHECK(eventually([&] { return servers.output_of(0).find("reopened and verified") != std::string::npos; }));
       CAF_CHECK_EQUAL(user.verdict(), "");
     } catch (const std::exception& x) {
       CAF_ERROR(x.what());

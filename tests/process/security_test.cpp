@@ -179,10 +179,10 @@ CAF_TEST(a server keeps its certificate instead of an expired or foreign one and
     kommander::test::certificate_request request;
     request.begin = hours{-2};
     request.end = hours{-1};
-    CAF_CHECK(is_rejected(office.for_node(name, request), "has expired on"));
+    CAF_CHECK(is_rejected(office.for_node(name, request), "expired on"));
     CAF_CHECK(logs("finding certificate_not_loaded: n1 still uses its previous certificate"));
     certificate_office other;
-    CAF_CHECK(is_rejected(other.for_node(name), "no CA in ca_file"));
+    CAF_CHECK(is_rejected(other.for_node(name), "not signed by a CA in ca_file"));
     CAF_CHECK(is_rejected(office.for_node("n9"), "names n9"));
     request.end = hours{100};
     office.for_node(name, request);

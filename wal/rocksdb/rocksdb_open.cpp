@@ -136,7 +136,7 @@ failure_or<done> lock_and_check(const std::string& path, rocksdb::Env& env) {
   if (auto locked = env.LockFile(file, &lock); !locked.ok())
     return failure{status::storage_failed, "the data directory '" + path
                                              + "' cannot be used: it is locked, most likely "
-                                             + "by another process that runs on it (" + locked.ToString() + ")"};
+                                             + "by another process that is using it (" + locked.ToString() + ")"};
   auto checked = check_log_files(path);
   env.UnlockFile(lock);
   return checked;

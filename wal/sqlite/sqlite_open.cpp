@@ -144,7 +144,7 @@ failure_or<done> sqlite_log::check_format(sqlite_database& database, const std::
     has_other_records = has_other_records || *other;
   }
   if (has_other_records)
-    return open_failure(path_, "its file '" + file + "' is no complete shard of a log of this library");
+    return open_failure(path_, "its file '" + file + "' is not a complete shard of a log of this library");
   if (auto begun = database.begin(); !begun)
     return begun;
   database.put(shard_key, name);

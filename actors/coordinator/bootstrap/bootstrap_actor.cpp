@@ -111,7 +111,7 @@ private:
   void finish() {
     const auto& record = *core_.decision();
     if (record.members.empty())
-      log_->info("cluster {} exists already: this node joins it", format_cluster_id(record.cluster));
+      log_->info("cluster {} already exists: this node is joining it", format_cluster_id(record.cluster));
     else
       log_->info("cluster {} is bootstrapped, with {} members", format_cluster_id(record.cluster),
                  record.members.size());
@@ -144,7 +144,8 @@ private:
       return;
     next_report_at_ = now() + report_interval;
     for (auto id : core_.missing_members())
-      log_->info("waiting for {}: a new cluster begins when all its initial members run", parts_.links->name_of(id));
+      log_->info("waiting for {}: a new cluster starts once all its initial members are running",
+                 parts_.links->name_of(id));
   }
 
   time_point now() {

@@ -172,9 +172,10 @@ private:
 
   caf::result<membership_result> wait(waiter caller) {
     if (waiters_.size() == member_waiters_max)
-      return result_of(status::proposal_queue_full,
-                       std::to_string(member_waiters_max)
-                         + " requests wait for changes of members on this node, the maximum; retry the request later");
+      return result_of(
+        status::proposal_queue_full,
+        std::to_string(member_waiters_max)
+          + " requests are waiting for membership changes on this node, which is the maximum; retry the request later");
     auto promise = make_response_promise<member_promise>();
     caller.number = ++last_waiter_number_;
     caller.promise = promise;

@@ -47,7 +47,7 @@ void split_merge_driver::on_response(std::uint64_t number, const control_result&
       if (result.code == status::success)
         progress.control.not_before = now_ + options_.backoff_max;
       break;
-    case request_kind::export_part: on_export_lost(progress, "the response does not belong to an export"); break;
+    case request_kind::export_part: on_export_lost(progress, "the response is not part of an export"); break;
     default:
       if (result.code != status::success)
         on_step_failed(progress, result);
@@ -147,9 +147,10 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
     // No operator is waiting for an automatic operation, and it will be retried anyway.
     if (progress.rollback_reason.empty() && operation.automatic && progress.phase == operation_phase::fencing
         && progress.data.attempt == 0)
-      start_rollback(progress,
-                     "a change of leaders or an error has ended the copy, and writes would wait for all of the next one"
-                       + (progress.last_error.empty() ? "" : "; last error: " + progress.last_error));
+      start_rollback(
+        progress,
+        "a leader change or an error interrupted the copy, and writes would be blocked for the whole of the next one"
+          + (progress.last_error.empty() ? "" : "; last error: " + progress.last_error));
     // Only a leader of release 0.10 gets this far, and writes must not wait for an upgrade.
     if (progress.rollback_reason.empty() && progress.phase == operation_phase::fencing
         && needs_upgrade(operation, *map_))
@@ -189,9 +190,9 @@ std::string split_merge_driver::blocker_of(const operation_info& operation, cons
   auto error = progress.last_error.empty() ? "" : "; last error: " + progress.last_error;
   auto steps = current_phase_steps(operation);
   if (!progress.rollback_reason.empty() || (progress.steps_done >= steps.size() && !has_data_to_copy(progress)))
-    return "partition 0 does not commit its next phase" + error;
+    return "partition 0 is not committing its next phase" + error;
   if (progress.steps_done < steps.size())
-    return "partition " + to_string(steps[progress.steps_done].where) + " does not commit its step" + error
+    return "partition " + to_string(steps[progress.steps_done].where) + " is not committing its step" + error
            + (operation.kind == operation_kind::remove
                 ? ". If a majority of the partition's disks is lost for good, remove it by force"
                 : "");
@@ -215,7 +216,7 @@ std::vector<stalled_work> split_merge_driver::work_in_progress() const {
     auto since = is_queued ? std::max(last_copied, progress.last_progress) : progress.last_progress;
     auto cause = "operation " + to_string(id) + " (" + std::string{to_string(operation.kind)} + " of partition "
                  + to_string(operation.source) + ") waits in phase " + std::string{to_string(progress.phase)} + ": "
-                 + (is_queued ? "the copies of other operations must end first" : blocker_of(operation, progress));
+                 + (is_queued ? "the copies of other operations must finish first" : blocker_of(operation, progress));
     result.push_back({work_kind::operation,
                       id,
                       operation.source,

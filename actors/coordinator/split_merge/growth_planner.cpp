@@ -125,14 +125,14 @@ private:
     for (const auto& found : diagnosis_.findings)
       if (blocks_resizing(found.code) && concerns_voters(found))
         return {{"the cluster has the finding " + std::string{to_string(found.code)},
-                 "Correct that finding. The split then follows by itself.", false}};
+                 "Resolve that finding. The split then starts automatically.", false}};
     for (const auto& member : map_.roster.members)
       if (!member.read_only && (member.role != member_role::voter || member.maintenance))
-        return {{member_name(map_.roster, member.id) + " joins, leaves or is in maintenance",
-                 "Wait. The split follows when all members vote.", false}};
+        return {{member_name(map_.roster, member.id) + " is joining, leaving or in maintenance",
+                 "Wait. The split starts once all members are voters.", false}};
     if (history_.is_paused)
-      return {{"a backup or another caller of pause_resizing holds splits back",
-               "Wait for its end. The split then follows by itself.", false}};
+      return {{"a backup or another caller of pause_resizing has paused splits",
+               "Wait for it to finish. The split then starts automatically.", false}};
     return std::nullopt;
   }
 
@@ -168,7 +168,7 @@ private:
     if (failed == history_.failures.end())
       return false;
     block(id, "{is|are} due for a " + operation + ", but the last attempt was rolled back: " + failed->second.reason,
-          "Correct this cause. The cluster retries with a backoff of up to an hour.");
+          "Fix the cause. The cluster retries with a backoff of up to an hour.");
     return !failed->second.may_retry;
   }
 
@@ -217,7 +217,7 @@ private:
       return {{"the disk of " + member_name(map_.roster, full) + " has no space for the copy",
                "Free space there, or enlarge the disk. With a replication factor, another node also helps."}};
     if (!cluster_blocker_ && partition.info->placement.phase != placement_phase::settled)
-      return {{"replicas move", "Wait. The split follows the move.", false}};
+      return {{"replicas move", "Wait. The split starts after the move.", false}};
     return cluster_blocker_;
   }
 

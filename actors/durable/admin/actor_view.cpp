@@ -139,7 +139,7 @@ struct item_builder {
     item.time = time_of_number(x.ask);
     item.status = "waits for " + (x.continuation ? x.continuation->type : x.message.type);
     if (stored.deadline) {
-      item.error = "the read has failed, or cannot run; see the findings";
+      item.error = "the read failed, or cannot run; see the findings";
       item.due = std::chrono::floor<millis>(*stored.deadline);
     }
   }

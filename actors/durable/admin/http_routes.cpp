@@ -355,9 +355,8 @@ http_response to_http_response(const detail::http_offer& offer, const failure_or
     return {200, "{}\n"};
   auto rendered = json_of_shape(offer.response_shape, *result);
   if (!rendered) // the status of `decode` would say "not applied"
-    return actor_error(
-      {status::result_lost,
-       "the actor has handled the message, but this node cannot read its response: " + rendered.error().message});
+    return actor_error({status::result_lost, "the actor handled the message, but this node cannot read its response: "
+                                               + rendered.error().message});
   return {200, R"({"response":)" + *rendered + "}\n"};
 }
 

@@ -32,8 +32,7 @@ using result_callback = std::function<void(failure_or<T>)>;
 std::optional<failure> check_page_request(const std::string* type, std::size_t limit) {
   if (limit == 0 || limit > inspection_page_max)
     return invalid_argument("the limit is " + std::to_string(limit) + ", but a page has 1 to "
-                            + std::to_string(inspection_page_max)
-                            + " elements: for more, ask again with `next` as `after`");
+                            + std::to_string(inspection_page_max) + " elements: to get more, pass `next` as `after`");
   return type != nullptr ? check_name("the name of a type", *type) : std::nullopt;
 }
 
@@ -215,7 +214,7 @@ private:
       return finish(*error);
     if (message.names.size() > inspection_page_max)
       return finish(invalid_argument("there are " + std::to_string(message.names.size()) + " names, but the maximum is "
-                                     + std::to_string(inspection_page_max) + ": divide them"));
+                                     + std::to_string(inspection_page_max) + ": split them into several requests"));
     for (const auto& name : message.names) {
       if (auto error = check_name("the name of an actor", name))
         return finish(*error);
@@ -355,7 +354,7 @@ private:
       return state->finish(
         failure{status::pending, "the change is committed, but not all leaders have confirmed it: retry the request"});
     if (state->known.empty())
-      return state->finish(failure{status::no_worker, "no partition leader has responded: look at the findings"});
+      return state->finish(failure{status::no_worker, "no partition leader responded: check the findings"});
     if (!state->known.contains(state->request.actor.type)) {
       std::vector<std::string> names;
       for (const auto& each : state->known)
@@ -440,9 +439,9 @@ private:
   void advance(const std::shared_ptr<running_scan<Scan>>& state) {
     for (std::optional<scan_query> next; state->inflight < concurrent_queries_max && (next = state->scan.next());) {
       if (clock().now() >= state->end)
-        return std::exchange(state->finish, nullptr)(failure{
-          status::proposal_timeout, "not all partitions have responded within " + std::to_string(timeout_.count())
-                                      + " ms: look at the findings, or use a longer timeout"});
+        return std::exchange(state->finish, nullptr)(
+          failure{status::proposal_timeout, "not all partitions responded within " + std::to_string(timeout_.count())
+                                              + " ms: check the findings, or use a longer timeout"});
       ++state->inflight;
       if (next->delay > millis{0})
         delayed_send(this, next->delay, local_task{[this, state, sent = *next] { send_query(state, sent); }});

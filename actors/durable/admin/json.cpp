@@ -329,7 +329,7 @@ private:
     // Defaults can make the bytes far larger than the JSON.
     if (data_.size() > bytes_max_)
       throw failure{status::payload_too_large, "the encoded message exceeds " + std::to_string(bytes_max_)
-                                                 + " bytes at " + path_ + ": divide it into several messages"};
+                                                 + " bytes at " + path_ + ": split it into several messages"};
   }
 
   /// `segment` is appended to the path in error messages.
@@ -695,7 +695,7 @@ auto try_convert(status code, Convert convert) -> failure_or<decltype(convert())
   } catch (const std::exception& e) {
     return failure{code, "the value cannot be constructed: " + std::string{e.what()}.substr(0, 1024)};
   } catch (...) {
-    return failure{code, "the value cannot be constructed: a constructor has thrown"};
+    return failure{code, "the value cannot be constructed: a constructor threw"};
   }
 }
 

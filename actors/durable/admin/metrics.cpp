@@ -57,7 +57,7 @@ metric_table make_transaction_table(const host_metrics::snapshot& live) {
                       {"commits_total", "Transactions that an actor of this type has started and committed."},
                       {"rejections_total", "Transactions that a participant has rejected."},
                       {"conflicts_total", "Attempts that were aborted by a conflict, and retried."},
-                      {"failures_total", "Attempts that have met an unavailable participant, or too many conflicts."}}};
+                      {"failures_total", "Attempts that ran into an unavailable participant, or too many conflicts."}}};
   for (const auto& [type, each] : live.types) {
     auto values = {each.locks, each.commits, each.rejections, each.conflicts, each.failures};
     if (std::ranges::max(values) > 0)
@@ -109,7 +109,7 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
   };
   add(problem_kind::dead_letter, stored.dead_letters, finding_code::dead_letters, "Dead letters of ",
       "message has failed permanently", "messages have failed permanently",
-      "Correct the cause. Then list them, and retry or delete each: kommanderctl actor problems");
+      "Fix the cause. Then list them, and retry or delete each: kommanderctl actor problems");
   add(problem_kind::failing_effect, stored.failing_effects, finding_code::effect_failing, "Failing effects of ",
       "effect has failed and is being retried", "effects have failed and are being retried",
       "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
@@ -301,7 +301,7 @@ void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point 
   constexpr std::size_t named_max = 4;
   if (kills.count < kill_history::reported_from || now >= kills.recent_until)
     return;
-  auto text = fmt::format("The process has ended {} times in a row without a shutdown.", kills.count);
+  auto text = fmt::format("The process exited {} times in a row without a clean shutdown.", kills.count);
   text += kills.interrupted.empty() ? " No handler or effect was seen running"
                                     : " Running then, but not necessarily at fault:";
   for (std::size_t i = 0; i < std::min(kills.interrupted.size(), named_max); ++i) {
@@ -319,11 +319,10 @@ void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point 
 void add_outdated_release(const host_metrics::snapshot& live, std::chrono::steady_clock::time_point now,
                           std::vector<reported_problem>& to) {
   if (live.newer_states > 0) {
-    auto text =
-      fmt::format("Their states use a field that this node's release lacks, so it does not serve them. It has "
-                  "met {}{}, such as {}.",
-                  live.newer_states, live.newer_states < host_metrics::newer_states_max ? "" : " or more",
-                  describe_actor(live.newer_state_sample));
+    auto text = fmt::format("Their states use a field that this node's release lacks, so it does not serve them. It "
+                            "has seen {}{}, such as {}.",
+                            live.newer_states, live.newer_states < host_metrics::newer_states_max ? "" : " or more",
+                            describe_actor(live.newer_state_sample));
     auto& added = add_problem(to, finding_code::release_outdated, "Actors of a newer release", text,
                               "Start a release that has the field on all nodes.", live.newer_state_sample);
     added.faults = {fault_id(fault_kind::newer_states), fault_id(fault_kind::outdated_release)};
@@ -355,12 +354,11 @@ void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reporte
   for (const auto& [key, error] : live.blocked_indexes) {
     const auto& index = key.first;
     if (reported.insert(index).second)
-      add_problem(
-        to, finding_code::index_blocked, "The index " + index,
-        "Its backfill cannot continue, so its queries fail: " + error.text + ".",
-        "Correct the actor with a message or with kommanderctl actor set, or start a release that retires the "
-        "index. The backfill then continues by itself.",
-        error.actor);
+      add_problem(to, finding_code::index_blocked, "The index " + index,
+                  "Its backfill cannot continue, so its queries fail: " + error.text + ".",
+                  "Correct the actor with a message or with kommanderctl actor set, or start a release that retires "
+                  "the index. The backfill then resumes automatically.",
+                  error.actor);
   }
 }
 
@@ -382,8 +380,8 @@ void add_stalled_locks(const host_metrics::snapshot& live, std::vector<reported_
   const auto& sample = live.stalled_locks.begin()->second;
   add_problem(to, finding_code::transaction_stalled, "Locked actors",
               "They have served nothing for over 30 s. For example, " + sample.text + ".",
-              "Resolve other findings, so that the partition of the latter actor has a leader and its "
-              "handlers return. The locks then end by themselves.",
+              "Resolve other findings, so that the partition of the latter actor has a leader and its handlers return. "
+              "The locks are then released automatically.",
               sample.actor);
 }
 

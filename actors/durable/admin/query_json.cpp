@@ -68,7 +68,8 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
   require_in_query(where.is_object(), "where", where, "an object with a value for each leading field");
   detail::index_range range{.index = &index, .only_duplicates = parse_flag(request, "duplicates")};
   if (range.only_duplicates && !index.is_unique)
-    throw invalid_argument(fmt::format("the index {} is no unique key, so it has no duplicates to list", index.name));
+    throw invalid_argument(
+      fmt::format("the index {} is not a unique key, so it has no duplicates to list", index.name));
   auto next = fields.begin();
   for (; next != fields.end() && where.contains(next->name); ++next) {
     range.equal += parse_index_value(*next, where[next->name]);

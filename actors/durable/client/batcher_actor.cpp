@@ -20,7 +20,7 @@ namespace kommander::durable {
 namespace {
 
 failure client_stopped_error() {
-  return {status::stopping, "the node or client of this handle has ended, so the request was not applied: keep the "
+  return {status::stopping, "the node or client of this handle has stopped, so the request was not applied: keep the "
                             "result of spawn_durable or connect_durable while its handles are in use"};
 }
 
@@ -544,7 +544,7 @@ private:
       return reply_to.respond(std::move(response).value());
     fail(kind, reply_to,
          {kind.is_workflow ? status::accepted : status::result_lost,
-          "the actor has handled the message, but this release cannot read the response: " + response.error().message});
+          "the actor handled the message, but this release cannot read the response: " + response.error().message});
   }
 
   /// An application's constructor may throw.
@@ -553,7 +553,7 @@ private:
   } catch (const std::exception& e) {
     return failure{status::errored, e.what()};
   } catch (...) {
-    return failure{status::errored, "a constructor has thrown"};
+    return failure{status::errored, "a constructor threw"};
   }
 
   void fail(const handle_message& kind, const cafx::reply_route& reply_to, const failure& error) const {
@@ -589,8 +589,7 @@ std::shared_ptr<void> watch_packed(const batcher_ptr& batcher, durable_id to, pa
     if (!thrown || !next || link->is_cancelled)
       return;
     call_listener(
-      own, failure{status::result_lost, "the watch cannot read a result, or its listener has thrown: " + *thrown},
-      [] {});
+      own, failure{status::result_lost, "the watch cannot read a result, or its listener threw: " + *thrown}, [] {});
     signal_wait(address, link, true);
   };
   return submit_cancellable(batcher, {std::move(to), {std::move(read)}, std::move(callback)}, std::move(options), link);

@@ -49,7 +49,7 @@ status attempt_status(const failure_or<bytes>& reply, const failure_or<request_b
 }
 
 std::string describe_cause(const std::optional<failure>& cause) {
-  return cause ? "; the last attempt has ended with " + std::string{to_string(cause->code)} + ": " + cause->message
+  return cause ? "; the last attempt ended with " + std::string{to_string(cause->code)} + ": " + cause->message
                : std::string{};
 }
 
@@ -274,7 +274,7 @@ void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_respon
                 responses[i].code == status::proposal_queue_full ? backlog_retry_after : millis{0}},
         now);
   if (responses.empty())
-    return on_failure(queue, {status::errored, "the leader has handled no request"}, false, now);
+    return on_failure(queue, {status::errored, "the leader did not handle any request"}, false, now);
   queue.failures = queue.timeouts = 0;
   queue.cause.reset();
   queue.retry_at = now;
@@ -302,7 +302,7 @@ void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, 
 void batcher_core::expire(actor_queue& queue, time_point now) {
   while (!queue.requests.empty()
          && queue.requests.front().expires + (queue.attempt != 0 ? response_grace_period_ : time_span{0}) <= now) {
-    auto prefix = "the request has had no response within " + std::to_string(options_.timeout.count()) + " ms, and ";
+    auto prefix = "the request got no response within " + std::to_string(options_.timeout.count()) + " ms, and ";
     if (queue.sealed && queue.sealed->tracker.may_be_applied()) {
       abandon_first_request(
         queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
@@ -315,7 +315,7 @@ void batcher_core::expire(actor_queue& queue, time_point now) {
                                             queue.cause->retry_after});
     else
       complete_first_request(queue, failure{status::proposal_queue_full,
-                                            prefix + "is not applied: it has waited for earlier requests to the actor"
+                                            prefix + "was not applied: it was waiting for earlier requests to the actor"
                                               + describe_cause(queue.cause)});
   }
 }
@@ -351,10 +351,10 @@ void batcher_core::stop() {
     auto& queue = *entry.second;
     while (queue.sealed && queue.sealed->tracker.may_be_applied())
       abandon_first_request(queue,
-                            {status::replication_failed, "the node or client has ended, so the outcome is unknown"});
+                            {status::replication_failed, "the node or client has stopped, so the outcome is unknown"});
     while (!queue.requests.empty())
-      complete_first_request(queue,
-                             failure{status::stopping, "the node or client has ended, so the request was not applied"});
+      complete_first_request(
+        queue, failure{status::stopping, "the node or client has stopped, so the request was not applied"});
   }
   queues_.clear();
   parked_.clear();

@@ -38,9 +38,9 @@ std::optional<failure> check_range(const detail::query_plan& plan) {
   if (!range.error.empty())
     return invalid_argument(fmt::format("in the query of {}.{}, {}", plan.type, range.index->name, range.error));
   if (plan.limit == 0 || plan.limit > inspection_page_max)
-    return invalid_argument(fmt::format("the limit is {}, but a page has 1 to {} entries: for more, ask again with "
-                                        "`next` as `after`",
-                                        plan.limit, inspection_page_max));
+    return invalid_argument(
+      fmt::format("the limit is {}, but a page has 1 to {} entries: to get more, pass `next` as `after`", plan.limit,
+                  inspection_page_max));
   auto size = range.equal.size() + std::max(range.from.value_or("").size(), range.until.value_or("").size());
   if (size > index_value_bytes_max)
     return invalid_argument(fmt::format("the values of the query have {} bytes, but an index entry has at most {}: "
@@ -91,7 +91,7 @@ public:
 
   /// CAF drops the messages of a terminated actor, and with them the callbacks that own this object.
   ~running_query() {
-    finish(failure{status::stopping, "the node or client has ended during the query"});
+    finish(failure{status::stopping, "the node or client stopped during the query"});
   }
 
   void start() {
@@ -102,8 +102,9 @@ public:
     if (plan_.is_snapshot && plan_.names.size() > 1)
       return read_snapshot();
     if (plan_.names.size() > inspection_page_max)
-      return finish(invalid_argument(fmt::format("read_all has {} names, but the maximum is {}: divide them",
-                                                 plan_.names.size(), inspection_page_max)));
+      return finish(
+        invalid_argument(fmt::format("read_all has {} names, but the maximum is {}: split them into several requests",
+                                     plan_.names.size(), inspection_page_max)));
     rows_.names = std::move(plan_.names);
     read({});
   }
@@ -199,9 +200,9 @@ private:
       if (on_done)
         on_done(std::move(result));
     } catch (const std::exception& error) {
-      component_logger("durable")->error("the callback of a query has thrown: {}", error.what());
+      component_logger("durable")->error("the callback of a query threw: {}", error.what());
     } catch (...) {
-      component_logger("durable")->error("the callback of a query has thrown an exception of an unknown type");
+      component_logger("durable")->error("the callback of a query threw an exception of an unknown type");
     }
   }
 

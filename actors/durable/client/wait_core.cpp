@@ -40,7 +40,7 @@ failure wait_core::waiter::timeout_error(const std::string& last_error) const {
   if (!remark.empty())
     text += "; " + remark;
   if (!last_error.empty())
-    text += "; the last attempt has failed: " + last_error;
+    text += "; the last attempt failed: " + last_error;
   return {status::not_yet, std::move(text)};
 }
 
@@ -48,8 +48,7 @@ failure wait_core::waiter::timeout_error(const std::string& last_error) const {
 void wait_core::waiter::fail(failure cause) const {
   auto is_workflow = is_promise || incarnation != 0;
   if (is_workflow && !is_result(cause.code)) {
-    auto text =
-      "the request was applied, but the wait for its result has ended with " + std::string{to_string(cause.code)};
+    auto text = "the request was applied, but the wait for its result ended with " + std::string{to_string(cause.code)};
     text += ": " + cause.message;
     if (cause.code != status::not_found)
       text += ". To wait again, repeat the request with its idempotency key";
@@ -137,12 +136,12 @@ void wait_core::resume(std::uint64_t id) {
 
 void wait_core::cancel(std::uint64_t id) {
   if (waiters_.contains(id))
-    finish(id, failure{status::not_yet, "the caller has cancelled the wait"});
+    finish(id, failure{status::not_yet, "the caller cancelled the wait"});
 }
 
 void wait_core::stop() {
   while (!waiters_.empty())
-    finish(waiters_.begin()->first, failure{status::stopping, "the node or client has ended"});
+    finish(waiters_.begin()->first, failure{status::stopping, "the node or client has stopped"});
 }
 
 void wait_core::finish(std::uint64_t id, failure_or<bytes> result) {

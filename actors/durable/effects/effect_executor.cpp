@@ -309,7 +309,7 @@ private:
       auto late = type.running.extract(type.running.begin());
       measure(type, late.mapped(), metric_outcome::unknown);
       report_result(late.mapped(),
-                    failure{status::errored, "the attempt has exceeded its timeout of "
+                    failure{status::errored, "the attempt exceeded its timeout of "
                                                + std::to_string(type.handler->policy.timeout.count()) + " ms"});
       interrupt(late.mapped());
       if (type.handler->blocks)
@@ -348,8 +348,7 @@ private:
       content.outcome = {handler_kind::rejected, truncate_reason(result.error().message)};
     else if (!result)
       content.last_error = truncate_reason(result.error().message);
-    else if (auto error =
-               check_size("the effect has succeeded, but its result", result->size(), durable_message_bytes_max))
+    else if (auto error = check_size("the effect succeeded, but its result", result->size(), durable_message_bytes_max))
       content.outcome = {handler_kind::unknown, error->message};
     else
       content.outcome.value = *result;
@@ -438,7 +437,7 @@ failure_or<bytes> encode_effect_result(decltype(detail::handle_message::encoded)
   } catch (const std::exception& error) {
     return failure{status::errored, error.what()};
   }
-  return failure{status::errored, "the actor that serves this effect has sent a response of another type"};
+  return failure{status::errored, "the actor that serves this effect sent a response of the wrong type"};
 }
 
 } // namespace
@@ -462,7 +461,7 @@ void kommander::detail::request_effect(caf::scheduled_actor& executor, const caf
         on_done(failure_of(error));
       else
         on_done(failure{status::errored,
-                        "the request to the serving actor has failed: " + cafx::describe(self->system(), error)});
+                        "the request to the serving actor failed: " + cafx::describe(self->system(), error)});
       self->demonitor(owner.address());
       self->quit();
     };

@@ -17,7 +17,7 @@ bool is_used_up(const effect_policy& policy, std::uint64_t failures) {
 
 call_outcome used_up_outcome(const effect_row& effect) {
   return {handler_kind::unknown, truncate_reason("attempt " + std::to_string(effect.failures)
-                                                 + " was the last one, and has failed: " + effect.last_error)};
+                                                 + " was the last one, and failed: " + effect.last_error)};
 }
 
 /// Grows while attempts have no result, as when the executor's queue is full.
@@ -232,7 +232,7 @@ call_outcome actor_batch::outcome_of_discard(const effect_row& effect) const {
   auto is_expected =
     effect.incarnation == record_.incarnation && (effect.is_awaited || has_outcome_handler(effect.effect));
   return {.kind = is_expected ? handler_kind::unknown : handler_kind::message,
-          .reason = "an operator has deleted the effect",
+          .reason = "an operator deleted the effect",
           .id = effect.external_id(),
           .sequence = effect.sequence};
 }
@@ -242,7 +242,7 @@ void actor_batch::discard_effect(const std::string& name, effect_row effect) {
   if (effect.outcome) { // it has ended after all, and its actor may still need the outcome
     add_dead_letter({rows_.actor(),
                      effect.effect,
-                     "an operator has deleted the effect while its outcome was waiting",
+                     "an operator deleted the effect while its outcome was waiting",
                      {},
                      effect.outcome,
                      effect.incarnation,

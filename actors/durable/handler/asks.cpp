@@ -25,7 +25,7 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
   }
   if (next.is_probe) {
     if (!rows_.get(name) && !has_promised(asker, next.ask)) {
-      call_outcome lost{handler_kind::unknown, "a salvage of the cluster has lost the message or its result"};
+      call_outcome lost{handler_kind::unknown, "the message or its result was lost in a salvage of the cluster"};
       post(asker, {.message = next.message, .ask = next.ask, .outcome = std::move(lost), .is_probe = true});
     }
     return {};
@@ -197,7 +197,7 @@ void actor_batch::end_purged_ask(const durable_id& receiver, envelope purged) {
 void actor_batch::deliver_purged_ask(const std::string& name, const bytes& value) {
   auto ask = decode_row<purged_ask>(name, value);
   trace_scope traced{handlers_.trace(), ask.trace};
-  call_outcome outcome{handler_kind::unknown, "an operator has discarded the message"};
+  call_outcome outcome{handler_kind::unknown, "an operator discarded the message"};
   if (deliver_outcome(ask.receiver, ask.message, outcome, ask.incarnation).empty())
     rows_.erase(name);
   else

@@ -30,7 +30,7 @@ vote actor_batch::change_claims(const prepare_request& request) {
     auto id = read_big_endian(std::string_view{parts->suffix}.substr(0, sizeof(std::uint64_t)));
     if (job_.indexes->version < id) // the claim would be removed as garbage
       return decline(vote_kind::conflict, status::proposal_queue_full,
-                     "a new unique key is not in force in all partitions yet: retry later, and look at the findings");
+                     "a new unique key is not in force in all partitions yet: retry later, and check the findings");
     const auto* key = job_.indexes->find(id);
     if (key == nullptr) // it has been dropped
       continue;

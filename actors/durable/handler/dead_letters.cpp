@@ -62,7 +62,7 @@ actor_response actor_batch::retry_dead_letter(const std::string& name, dead_lett
   rows_.erase(name);
   if (last_dead_letter_reason_)
     return {status::handler_failed,
-            bytes{"it has failed again, and is now a dead letter with a new id: " + *last_dead_letter_reason_}};
+            bytes{"it failed again, and is now a dead letter with a new id: " + *last_dead_letter_reason_}};
   return {};
 }
 
@@ -80,8 +80,7 @@ input_result actor_batch::handle(const resolve_request& input) {
   if (!stored || !stored->listed || parts.kind == row_kind::record
       || fingerprint_of(parts.kind, *subject->value) != fingerprint)
     return actor_response{
-      status::not_found,
-      bytes{describe_actor(rows_.actor()) + " does not have this problem any longer; list the problems again"}};
+      status::not_found, bytes{describe_actor(rows_.actor()) + " no longer has this problem; list the problems again"}};
   if (parts.kind == row_kind::suspension && discard)
     return actor_response{status::invalid_argument, bytes{"a suspension cannot be deleted; resume the actor instead"}};
   if (discard)

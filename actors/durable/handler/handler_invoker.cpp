@@ -114,8 +114,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   supervised.finish();
   rows_.rethrow_disk_error();
   if (has_left_thread_.exchange(false))
-    scope.violation =
-      "another thread has used its context or a table, which are not thread-safe; pass copies to threads";
+    scope.violation = "another thread used its context or a table, which are not thread-safe; pass copies to threads";
   if (!scope.violation.empty())
     result = handler_failure(outcome.kind, status::handler_failed, scope.violation);
   if (has_thrown_ && !decode_error_)
@@ -233,8 +232,8 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) {
   if (size <= durable_outcome_bytes_max)
     return;
   throw usage_error{{status::payload_too_large,
-                     fmt::format("the sum of its rows, messages, timers and effects has reached {} bytes, but the "
-                                 "maximum is {}; do a part of the work, and send the actor a message to continue",
+                     fmt::format("its rows, messages, timers and effects add up to {} bytes, but the maximum is {}; do "
+                                 "part of the work, and send the actor a message to continue",
                                  size, durable_outcome_bytes_max)}};
 }
 

@@ -16,17 +16,17 @@ bool outcome_base::check_for(handler_kind kind) const noexcept {
 
 void outcome_base::require_success() const {
   if (!check_for(handler_kind::completed))
-    throw std::logic_error{"it has used the value of a call that has failed; check the outcome with ok() first"};
+    throw std::logic_error{"it used the value of a failed call; check the outcome with ok() first"};
 }
 
 void outcome_base::require_checked(const outcome_base& x) {
   if (x.is_checked_)
     return;
   if (x.content_.kind == handler_kind::unknown)
-    throw std::logic_error{"the call may have taken effect, but the handler has not checked for that; call "
-                           "is_unknown(), deliver the outcome to a pending promise, or call ignore()"};
-  throw std::logic_error{"it has not checked whether the call has failed; call ok() or is_rejected(), deliver the "
-                         "outcome to a promise that is still pending, or call ignore()"};
+    throw std::logic_error{"the call may have taken effect, but the handler did not check for that; call is_unknown(), "
+                           "deliver the outcome to a pending promise, or call ignore()"};
+  throw std::logic_error{"it did not check whether the call failed; call ok() or is_rejected(), deliver the outcome to "
+                         "a promise that is still pending, or call ignore()"};
 }
 
 } // namespace kommander::detail

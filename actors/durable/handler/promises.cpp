@@ -77,14 +77,14 @@ void handler_invoker::find_broken_promises() {
 
 actor_response handler_invoker::respond_with_promise(const detail::durable_handler& handler, const bytes& returned) {
   if (!handler.returns_promise)
-    throw std::logic_error{"it has made a promise, but does not return it; make the promise in the handler of the "
-                           "request, and change that one's return type to the promise"};
+    throw std::logic_error{"it made a promise, but did not return it; make the promise in the handler of the request, "
+                           "and change that one's return type to the promise"};
   auto number = decode<std::uint64_t>(returned).value();
   if (early_response_ && (number == 0 || number == new_promise_))
     return *early_response_;
   if (number == 0 || number != new_promise_)
-    throw std::logic_error{"a promise belongs to one request, so the handler must return the one that it has just got "
-                           "from make_promise; to wait for an earlier request, use a read that throws not_yet"};
+    throw std::logic_error{"a promise belongs to one request, so the handler must return the one that make_promise has "
+                           "just given it; to wait for an earlier request, use a read that throws not_yet"};
   if (!is_pending(number))
     throw std::logic_error{"it returns a promise that nothing can settle; keep a copy in a member of the actor, not in "
                            "a table, and settle it before destroy"};
@@ -137,7 +137,7 @@ void handler_invoker::complete_promise(std::uint64_t promise, promise_row conten
 
 actor_response handler_invoker::broken_response(const promise_row& content) const {
   const auto* cause = content.incarnation != record_.incarnation ? "was destroyed" : "has dropped its promise";
-  return {status::broken_promise, bytes{fmt::format("{} has handled {}, but {} before it had a result",
+  return {status::broken_promise, bytes{fmt::format("{} handled {}, but {} before it had a result",
                                                     describe_actor(self()), content.message.type, cause)}};
 }
 
@@ -186,7 +186,7 @@ actor_response actor_batch::poll_promise(const packed& request) {
       broken && broken->token == ticket->token)
     return handlers_.broken_response(*broken);
   return {status::result_lost,
-          bytes{fmt::format("{} has handled the request, but its result has expired", describe_actor(rows_.actor()))}};
+          bytes{fmt::format("{} handled the request, but its result has expired", describe_actor(rows_.actor()))}};
 }
 
 /// Nothing links a failure to a promise. So it ends the wait only if the actor has one workflow, and has wanted the input.

@@ -17,7 +17,7 @@ std::size_t enlisted_size(const packed& message) {
 
 actor_response unenforced_key_error(const std::string& key) {
   return {status::proposal_queue_full,
-          bytes{fmt::format("the unique key {} is not in force yet: retry later, and look at the findings", key)}};
+          bytes{fmt::format("the unique key {} is not in force yet: retry later, and check the findings", key)}};
 }
 
 std::optional<failure> check_snapshot_names(const std::string& own, std::vector<std::string> names) {

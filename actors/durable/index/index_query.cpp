@@ -24,10 +24,9 @@ failure_or<std::string> prefix_if_ready(const index_query& request, const index_
   auto name = (request.type + '.' + request.index).substr(0, durable_name_bytes_max);
   const auto* index = state.catalog.find(request.type, request.index);
   if (index == nullptr)
-    return failure{status::no_worker,
-                   fmt::format("the cluster has no index {}: start a node whose release declares it, "
-                               "check that no other release retires it, and look at the findings",
-                               name)};
+    return failure{status::no_worker, fmt::format("the cluster has no index {}: start a node whose release declares "
+                                                  "it, check that no other release retires it, and check the findings",
+                                                  name)};
   auto lacks_claims =
     request.source != index_source::entries && index->is_unique && !has_all_claims(*index, state, salvage_time);
   if (state.backfills.contains(index->id) || lacks_claims || (request.id != 0 && request.id != index->id))
@@ -99,7 +98,7 @@ failure_or<index_response> serve_index_query(const index_query& request, hash_ra
   while (auto rest = rows.list(names, keys, collect))
     (request.reverse ? names.end : names.first) = *std::move(rest);
   if (hidden > hidden_entries_max)
-    return invalid_argument(fmt::format("the query has met more than {} entries of actors that the credential may not "
+    return invalid_argument(fmt::format("the query skipped more than {} entries of actors that the credential may not "
                                         "use: narrow its condition, for example by a leading field with the tenant",
                                         hidden_entries_max));
   return found;

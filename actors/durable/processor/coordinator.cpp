@@ -18,7 +18,7 @@ constexpr millis conflict_time_max = std::chrono::seconds{5};
 constexpr millis conflict_backoff{2}, conflict_backoff_max{32};
 constexpr int backoff_age_divisor = 4;
 
-const failure attempt_aborted{status::errored, "the attempt of the transaction has been aborted"};
+const failure attempt_aborted{status::errored, "the transaction attempt was aborted"};
 
 /// True if someone waits for the result, and retries the input or reports its error.
 bool has_caller(const actor_input& input) {
@@ -26,7 +26,7 @@ bool has_caller(const actor_input& input) {
 }
 
 vote unreachable_vote(const durable_id& participant, const failure& error) {
-  auto reason = fmt::format("{} has not voted on the transaction: {}", describe_actor(participant), error.message);
+  auto reason = fmt::format("{} did not vote on the transaction: {}", describe_actor(participant), error.message);
   return {vote_kind::unavailable, {status::no_worker, bytes{std::move(reason)}}};
 }
 
@@ -155,7 +155,7 @@ void processor::hold_participant(finished_run& run) {
 void processor::poll_attempts() {
   while (auto id = attempts_.find_overdue())
     fail_transaction(abort_attempt(*id),
-                     {status::no_worker, "the participants of the transaction have not voted in time"});
+                     {status::no_worker, "the participants of the transaction did not vote in time"});
   while (auto decided = attempts_.count_votes())
     conclude_attempt(decided->first, decided->second);
   while (auto coordinator = attempts_.take_due_retry()) {

@@ -147,7 +147,7 @@ failure_or<schema> describe_roots(const root_shapes& roots, const std::set<std::
     } catch (const failure& error) {
       return error;
     } catch (const std::exception& error) {
-      return invalid_argument("a default constructor in the " + title + " must not throw, but says: " + error.what());
+      return invalid_argument("a default constructor in the " + title + " must not throw, but threw: " + error.what());
     } catch (...) {
       return invalid_argument("a default constructor in the " + title + " must not throw, but does");
     }
@@ -298,7 +298,7 @@ failure_or<schema_report> detail::check_value_schema(const std::vector<shape::pa
     auto& members = roots["value " + durable::plain_name(each.name)];
     if (!members.empty())
       return invalid_argument(
-        fmt::format("two listed structs have the name {}: give one another with KOMMANDER_FIELDS_AS", each.name));
+        fmt::format("two listed structs have the name {}: rename one with KOMMANDER_FIELDS_AS", each.name));
     members.push_back({"content", each.source});
   }
   return durable::check_against_file(durable::describe_roots(roots), path, mode);

@@ -53,7 +53,7 @@ std::optional<failure> check_size(std::string_view what, std::size_t size, std::
     return std::nullopt;
   return failure{status::payload_too_large, std::string{what} + " has " + std::to_string(size)
                                               + " bytes, but the maximum is " + std::to_string(limit)
-                                              + "; divide the data, for example into the rows of a table"};
+                                              + "; split the data, for example into the rows of a table"};
 }
 
 std::string describe_actor(const durable_id& actor) {

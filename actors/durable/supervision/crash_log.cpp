@@ -68,7 +68,7 @@ struct exit_guard {
 
 /// Bypasses the logger, which is not async-signal-safe. A full pipe must not keep the process from dying.
 void announce_crash() noexcept {
-  constexpr std::string_view line = "a durable actor has crashed this process; the next start names and suspends it\n";
+  constexpr std::string_view line = "a durable actor crashed this process; the next start names and suspends it\n";
   if (pollfd output{STDERR_FILENO, POLLOUT, 0}; ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT)
     std::ignore = ::write(STDERR_FILENO, line.data(), line.size());
 }

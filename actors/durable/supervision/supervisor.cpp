@@ -56,7 +56,7 @@ supervisor::scope::~scope() {
 
 void supervisor::scope::finish() {
   if (!release())
-    throw run_aborted{"the handler has exceeded its time limit"};
+    throw run_aborted{"the handler exceeded its time limit"};
 }
 
 bool supervisor::scope::release() noexcept {
@@ -73,7 +73,7 @@ bool supervisor::scope::release() noexcept {
 
 void supervisor::read_disk(const std::function<void()>& read) {
   if (current_ != nullptr && current_->is_abandoned)
-    throw run_aborted{"the handler has exceeded its time limit"};
+    throw run_aborted{"the handler exceeded its time limit"};
   auto count = [](slot* reader) { ++reader->disk_events; };
   std::unique_ptr<slot, decltype(count)> end{current_, count};
   if (end)

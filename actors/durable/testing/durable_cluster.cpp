@@ -257,7 +257,7 @@ basic_durable_cluster::~basic_durable_cluster() {
 
 durable_client basic_durable_cluster::client(std::size_t number) const {
   if (number != 0 && !is_up(number))
-    throw cluster_failure{"node " + std::to_string(number) + " does not run, so it sends no request"};
+    throw cluster_failure{"node " + std::to_string(number) + " is not running, so it sends no request"};
   return state_->clients.at(number);
 }
 

@@ -21,7 +21,7 @@ payload_result result_at(log_index index, std::span<const entry_result> results)
 }
 
 payload_result skipped_result(log_index index) {
-  return {bytes{"entry " + to_string(index) + " is removed: the state machine has thrown"}, true};
+  return {bytes{"entry " + to_string(index) + " is removed: the state machine threw"}, true};
 }
 
 } // namespace

@@ -62,7 +62,7 @@ void machine_driver::send_to_machine(const caf::strong_actor_ptr& machine, caf::
     if (halted_by(halt_cause::silent) && replica_.is_running() && delivery.has_given_up())
       replica_.stops.add(replica_.id, curable_stops::cause::process); // the next entries are only in the log
     if (has_recovered) {
-      replica_.log.info("{}: the state machine responds again", replica_.name());
+      replica_.log.info("{}: the state machine is responding again", replica_.name());
       resume();
     }
     callback(content, reason);
@@ -153,7 +153,7 @@ void machine_driver::on_apply_error(const caf::error& reason) {
     return on_thrown(*thrown);
   // Rejecting the whole batch would make replicas diverge, because each one batches entries differently.
   if (!delivery.sent_control())
-    return on_thrown("it has responded with the error " + text_of(reason));
+    return on_thrown("it responded with the error " + text_of(reason));
   auto index = delivery.sent().front().index;
   replica_.log.error("{}: the state machine rejected entry {}: {}", replica_.name(), index.value(), text_of(reason));
   replica_.notify_node(replication_error{replica_.id, index, text_of(reason)});
@@ -180,7 +180,7 @@ std::optional<operation_result> machine_driver::check_leading() const {
     return halt_error();
   if (!halt_ && !restored())
     return operation_result{status::restore_in_progress,
-                            replica_.name() + " still delivers the entries that were committed before the start"};
+                            replica_.name() + " is still replaying the entries that were committed before the start"};
   if (core.is_leader() && !core.is_transferring_leadership())
     return std::nullopt;
   auto code = core.is_leader() ? status::transfer_in_progress : status::node_is_not_leader;
@@ -348,7 +348,7 @@ void machine_driver::on_thrown(const std::string& thrown) {
                  + to_string(replica_.id) + " " + to_string(delivery.sent().front().ticket)
              : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
                "A state machine that uses apply_each needs no restart for this";
-  auto reason = "the state machine has thrown at " + where + " of " + replica_.name() + ": "
+  auto reason = "the state machine threw at " + where + " of " + replica_.name() + ": "
                 + thrown.substr(0, quoted_bytes_max)
                 + ". It receives no further entries of this partition on this node; " + remedy;
   replica_.notify_node(replication_error{replica_.id, first, reason});
@@ -407,7 +407,7 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
     replica_.log.warn("{}: {}", replica_.name(), reason);
     replica_.notify_node(replication_error{replica_.id, core.applied_index() + 1, std::move(reason)});
   } else {
-    replica_.log.info("{}: the state machine responds again", replica_.name());
+    replica_.log.info("{}: the state machine is responding again", replica_.name());
   }
   report_stall();
 }

@@ -116,7 +116,7 @@ private:
 /// The error message for a request for a compacted entry.
 inline std::string explain_compacted(const local_replica& replica, log_index requested) {
   return "the log of " + replica.name() + " begins at " + to_string(replica.core().log().first()) + "; entry "
-         + to_string(requested) + " is compacted away";
+         + to_string(requested) + " has been compacted";
 }
 
 } // namespace kommander

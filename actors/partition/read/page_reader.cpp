@@ -74,7 +74,7 @@ bytes page_encoder::encode(const std::vector<entry>& entries) {
 std::optional<applied_page> page_reader::try_complete(const feed_view& view) {
   if (!cursor_.keys.is_valid() || cursor_.stage > cursor_stage::arriving
       || (cursor_.stage >= cursor_stage::reading && !cursor_.next))
-    return applied_page{status::invalid_argument, {}, "the position is invalid; use one that a feed has given"};
+    return applied_page{status::invalid_argument, {}, "the position is invalid; use one that a feed returned"};
   if (cursor_.stage == cursor_stage::arriving)
     return arrive(view);
   if (cursor_.stage != cursor_stage::reading)
@@ -89,7 +89,7 @@ std::optional<applied_page> page_reader::try_complete(const feed_view& view) {
   }
   auto first = std::max({view.first, view.delivery.record().forgotten() + 1, state.moves().forgotten() + 1});
   if (cursor_.next < first)
-    return lost_page(entry_name(cursor_.next, view.id) + " is compacted away, and a feed can begin at "
+    return lost_page(entry_name(cursor_.next, view.id) + " has been compacted, and a feed can begin at "
                        + to_string(first) + ". Keep entries with history_bytes_max or `retain`",
                      cursor_, std::min(first, state.last_change() + 1));
   return cursor_.next >= request_.until ? std::optional{progress()} : std::nullopt;

@@ -63,7 +63,7 @@ private:
     if (auto stopped = replica_.check_running())
       return stopped;
     if (replica_.core().wants_snapshot())
-      return {{status::restore_in_progress, replica_.name() + " is in a reseed on this node; ask another node"}};
+      return {{status::restore_in_progress, replica_.name() + " is being reseeded on this node; ask another node"}};
     if (machine_.halted())
       return machine_.halt_error();
     if (policy > read_policy::local)
@@ -79,8 +79,9 @@ private:
 
   void enqueue(waiting_query next) {
     if (scheduler_.waiting() >= scheduler_.waiting_max) {
-      auto reason = fmt::format("{} queries wait for the store in {}, the maximum; retry the query later",
-                                scheduler_.waiting(), replica_.name());
+      auto reason =
+        fmt::format("{} queries are waiting for the store in {}, which is the maximum; retry the query later",
+                    scheduler_.waiting(), replica_.name());
       return next.reply_to(rejection_of(next.request, status::proposal_queue_full, replica_.leader_info(),
                                         std::move(reason), detail::default_retry_after));
     }
@@ -100,7 +101,7 @@ private:
     if (auto error = check_readable(request.policy))
       return replica_.reject(next.reply_to, std::move(*error));
     if (replica_.now() - next.since >= queue_timeout) {
-      auto reason = fmt::format("the query has waited {} s behind other queries of {}; retry it later",
+      auto reason = fmt::format("the query waited {} s behind other queries of {}; retry it later",
                                 queue_timeout.count(), replica_.name());
       return replica_.reject(next.reply_to, {status::proposal_timeout, std::move(reason)});
     }
@@ -148,7 +149,7 @@ private:
     };
     auto on_error = [=, this](const caf::error& reason) mutable {
       result.code = machine_.error_status();
-      result.reason = "the state machine has rejected the query: " + machine_.text_of(reason);
+      result.reason = "the state machine rejected the query: " + machine_.text_of(reason);
       reply_to(std::move(result));
       on_machine_response(0);
     };

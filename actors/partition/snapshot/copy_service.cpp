@@ -47,7 +47,8 @@ std::optional<state_part> copy_service::check_request(const copy_state& request)
   if (machine_.has_lost_state())
     return state_part{machine_.error_status(), machine_.halted()->reason};
   if (request.offset == 0 && replica_.core().wants_snapshot())
-    return state_part{status::restore_in_progress, replica_.name() + " is in a reseed on this node: ask another node"};
+    return state_part{status::restore_in_progress,
+                      replica_.name() + " is being reseeded on this node: ask another node"};
   const auto& state = machine_.state();
   auto lacks_entries =
     machine_.exports_metadata_only() && state.last_delivered() && replica_.core().log().first() == log_index{1};

@@ -162,7 +162,7 @@ void range_mover::on_import_rejected(rejected_part part) {
 /// An error that carries an index makes the coordinator roll the operation back.
 control_result range_mover::import_rejection() const {
   return {status::errored, rejected_import_.index, replica_.known_leader(),
-          machine_name() + " has rejected import_range: " + rejected_import_.reason};
+          machine_name() + " rejected import_range: " + rejected_import_.reason};
 }
 
 void range_mover::check_rejected_import() {
@@ -283,7 +283,7 @@ void range_mover::request_range(const waiting_export& next) {
     if (is_current())
       export_->failed({machine_.error_status(),
                        {},
-                       machine_name() + " has rejected export_range: " + machine_.text_of(reason),
+                       machine_name() + " rejected export_range: " + machine_.text_of(reason),
                        {},
                        {},
                        {}});

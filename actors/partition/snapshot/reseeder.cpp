@@ -52,8 +52,8 @@ std::optional<operation_result> reseeder::check_reseed_possible() const {
   if (machine_.halted_by(halt_cause::ended))
     return {{status::errored, "its state machine has ended. Restart the node first"}};
   if (machine_.has_lost_state() && !machine_.needs_reseed())
-    return {{status::storage_failed, "the whole store of this node has failed. The node rebuilds it by itself; the "
-                                     "finding store_failed names what it waits for"}};
+    return {{status::storage_failed, "the whole store of this node has failed. The node rebuilds it automatically; the "
+                                     "finding store_failed says what it is waiting for"}};
   if (machine_.blocks_import())
     return {{status::errored, silent_machine_text}};
   return std::nullopt;
@@ -96,7 +96,7 @@ void reseeder::on_output(write_sequence write, const std::string& rejection) {
     previous_failure_.clear();
   } else if (!rejection.empty()) {
     give_up(status::snapshot_required,
-            "the leader's state was not imported: " + rejection + ". Correct this, and retry the request");
+            "the leader's state was not imported: " + rejection + ". Fix this, and retry the request");
   }
 }
 
@@ -150,7 +150,7 @@ void reseeder::tick() {
   std::erase_if(callers_, [&](const caller& each) {
     if (each.deadline <= now)
       each.reply_to(
-        {status::pending, "the reseed of " + replica_.name() + " continues; the status shows it until its end"});
+        {status::pending, "the reseed of " + replica_.name() + " continues; the status shows it until it finishes"});
     return each.deadline <= now;
   });
 }

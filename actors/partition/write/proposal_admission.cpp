@@ -590,8 +590,8 @@ std::optional<propose_result> proposal_admission::check_disk_space(const propose
   auto found = evaluate_disks();
   if (found.full.empty() || may_use_reserve(request, machine_.handles.may_use_reserve))
     return std::nullopt;
-  auto reason =
-    replica_.name() + " takes no proposals, because the disk is full on " + replica_.links.short_names(found.full);
+  auto reason = replica_.name() + " is not accepting proposals, because the disk is full on "
+                + replica_.links.short_names(found.full);
   if (found.successor)
     return rejection(status::transfer_in_progress,
                      reason + "; a node with free space takes over, so retry the request");

@@ -178,7 +178,7 @@ template <class Handle, class Request>
 requires detail::is_durable_handle<Handle> call_result<detail::handle_response<Handle, Request>> call(
   const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
   using response = detail::handle_response<Handle, Request>;
-  failure_or<response> received{failure{status::result_lost, "the receiver has sent a response of another type"}};
+  failure_or<response> received{failure{status::result_lost, "the receiver sent a response of the wrong type"}};
   if constexpr (cafx::accepts<Handle, Request>) {
     auto receive = [&](cafx::message_content& content) {
       if (auto found = detail::take_response<response>(content))

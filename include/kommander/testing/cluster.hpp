@@ -231,7 +231,7 @@ public:
       throw cluster_failure{"a request got no response within " + std::to_string(limit.count()) + " s of virtual time"};
     if (!x->value)
       throw cluster_failure{"a request failed with the error " + cafx::describe(*system, *x->error)
-                            + ": the receiving node or actor does not run"};
+                            + ": the receiving node or actor is not running"};
     return *x->value;
   }
 

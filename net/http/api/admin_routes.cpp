@@ -196,7 +196,7 @@ constexpr builtin_route admin_table[] = {
   admin_route("stepDown", "/v1/partitions/{id}/step-down", step_down_leader, "", "Done",
               "Makes this node step down as leader"),
   admin_route("reseedReplica", "/v1/partitions/{id}/reseed", reseed_replica, timeout_field, "Done",
-              "Replaces the state of this replica by that of the leader"),
+              "Replaces the state of this replica with the leader's"),
   admin_route("setPartitionPreferredLeader", "/v1/partitions/{id}/preferred-leader", set_preference, preference_fields,
               "Change", "Sets or clears the preferred leader of a partition"),
   admin_route("setPreferredLeader", "/v1/preferred-leader", set_preference, preference_fields, "Change",

@@ -118,7 +118,7 @@ void describe_summary(json_object& out, const cluster_snapshot& snapshot) {
 std::string partition_health_text(const partition_info* info, const partition_diagnosis& partition) {
   std::string text;
   if (partition.health == partition_health::stalled)
-    text += " The partition takes no writes.";
+    text += " The partition is not accepting writes.";
   if (partition.health == partition_health::failed)
     text += " A replica has stopped.";
   if (partition.health == partition_health::degraded)

@@ -125,7 +125,7 @@ admitted_request::admitted_request(std::shared_ptr<access_control> control, pres
 }
 
 admitted_request::~admitted_request() {
-  record_result("unknown: the request has ended without a response");
+  record_result("unknown: the request ended without a response");
 }
 
 void admitted_request::record_body(std::string_view body) {

@@ -665,7 +665,7 @@ void connection::check_timeouts(clock::time_point now) {
   else if (stage == phase::head && request_ && age > limits.head)
     reject(bad_input("the head of the request did not arrive in time", 408));
   else if (is_paused && age > limits.body)
-    reject({503, status::proposal_queue_full, "this node receives too many large bodies: retry the request later"});
+    reject({503, status::proposal_queue_full, "this node is receiving too many large bodies: retry the request later"});
   else if (is_slow || (stage == phase::body && age > limits.body))
     reject(bad_input("the body of the request did not arrive in time", 408));
   else if (stage == phase::stream && request_->is_event_stream && !request_->idle_comment.empty() && out.is_empty()
@@ -753,7 +753,7 @@ void connection::dispatch() {
   request_->handler = [&port = port_, admitted = request_->admitted, open, request = std::move(request)]() mutable {
     auto reply = std::make_shared<port_reply>(port, open, admitted.context);
     if (!port.guarded([&] { admitted.route->handle(std::move(request), reply); }))
-      reply->send(handler_error("has thrown an exception, which the log of the node shows"));
+      reply->send(handler_error("threw an exception, which is in the node's log"));
   };
   // The other thread pools bound their responses.
   if (request_->admitted.route->permission == access_level::read && request_->admitted.pool == nullptr)
@@ -776,7 +776,7 @@ void connection::start_handler() {
   if (!pool.submit({request_->client.name, std::exchange(request_->handler, {}),
                     [open = request_->open] { return open->is_open.load(); }}))
     respond(problem_response(
-      {503, status::proposal_queue_full, "too many requests of this kind wait: retry the request later"}));
+      {503, status::proposal_queue_full, "too many requests of this kind are waiting: retry the request later"}));
 }
 
 /// Also records long-running requests in the audit log.
@@ -811,7 +811,7 @@ void connection::respond(http_response response) {
     request_->head.framing.keep_alive = false;
   } else {
     if (auto fault = validate_response(response); !fault.empty())
-      response = handler_error("has given an invalid response: " + fault);
+      response = handler_error("gave an invalid response: " + fault);
     if (request_->admitted.context)
       request_->admitted.context->record_response(response);
     if (auto size = size_sample(response))
@@ -865,7 +865,7 @@ void connection::begin_stream(http_response head) {
 
 void connection::write(std::string piece, callback sent) {
   if (stage != phase::stream)
-    return respond(handler_error("has written a piece before it has begun a stream"));
+    return respond(handler_error("wrote a chunk before it began a stream"));
   if (!piece.empty())
     request_->idle_comment = idle_comment_after(piece);
   auto after = [&port = port_, open = request_->open, bytes = piece.size(), sent = std::move(sent)]() mutable {
@@ -879,7 +879,7 @@ void connection::write(std::string piece, callback sent) {
 
 void connection::end_stream() {
   if (stage != phase::stream)
-    return respond(handler_error("has ended a stream before it has begun one"));
+    return respond(handler_error("ended a stream before it began one"));
   if (request_->head.framing.supports_chunked)
     out.add({encode_chunk({})});
   request_->admitted.context->record_result("success");
@@ -962,11 +962,11 @@ bool asio_port::guarded(const callback& function) const noexcept {
     function();
     return true;
   } catch (const problem& cause) {
-    parts.warn("a request has failed: " + cause.reason);
+    parts.warn("a request failed: " + cause.reason);
   } catch (const std::exception& e) {
-    parts.warn(std::string{"a request has failed with an exception: "} + e.what());
+    parts.warn(std::string{"a request failed with an exception: "} + e.what());
   } catch (...) {
-    parts.warn("a request has failed with an exception of an unknown type");
+    parts.warn("a request failed with an exception of an unknown type");
   }
   return false;
 }
@@ -1036,8 +1036,8 @@ void asio_port::await_connections() {
         if (errno == EAGAIN)
           break;
         if (errno == EMFILE || errno == ENFILE) {
-          warn_throttled(
-            "connections wait, because the process has no file descriptor left: raise the limit (ulimit -n)");
+          warn_throttled("connections are waiting, because the process has run out of file descriptors: raise the "
+                         "limit (ulimit -n)");
           evict_unauthenticated();
         }
         return; // retry on the next tick

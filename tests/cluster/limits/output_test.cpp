@@ -49,6 +49,6 @@ CAF_TEST(a blocked output loses the oldest lines and then counts them) {
   ends.wait();
   spdlog::set_default_logger(before);
   CAF_REQUIRE_EQUAL(output->lines.size(), 2u + 1024u);
-  CAF_CHECK_EQUAL(output->lines[1], "10 log lines are lost, because the output was blocked");
+  CAF_CHECK_EQUAL(output->lines[1], "10 log lines were lost, because the output was blocked");
   CAF_CHECK_EQUAL(output->lines[2], "line 11");
 }

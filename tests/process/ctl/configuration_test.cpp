@@ -62,7 +62,7 @@ CAF_TEST(a wrong or unreadable configuration names the file and the remedy) {
   };
   CAF_CHECK(rejects("absent.conf: No such file", "--config absent.conf"));
   own_config(home, "\nnodes = a:1\n");
-  CAF_CHECK(rejects("kommanderctl.conf:2: nodes is no option for this file. Did you mean node?"));
+  CAF_CHECK(rejects("kommanderctl.conf:2: nodes is not an option of this file. Did you mean node?"));
   own_config(home, "yes = true\n");
   CAF_CHECK(rejects("yes is no option for this file"));
   own_config(home, "timeout = 5\n");

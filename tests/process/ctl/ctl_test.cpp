@@ -144,7 +144,7 @@ CAF_TEST(partitions are created and split and merged and removed) {
     CAF_CHECK(
       contains(output_of(servers, {"partition", "remove", "1", "--allow-unowned-keys"}, wrong_usage), "% of all keys"));
     CAF_CHECK(contains(output_of(servers, {"partition", "replication", "5", "1"}), "Warning: The cluster has only 3"));
-    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1", "1", "--yes"}), "in force"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1", "1", "--yes"}), "in effect"));
     auto replicas = json_at(output_of(servers, {"partition", "list", "1", "--json"}), "$.partitions[0].voters[1]");
     CAF_CHECK_EQUAL(replicas, "");
     output_of(servers, {"partition", "cancel", "999999"}, rejected);
@@ -211,7 +211,7 @@ CAF_TEST(dead members are removed and running ones leave) {
     CAF_CHECK(contains(output_of(servers, {"status"}), "The cluster has only 2 voters"));
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2", "--yes"}), "member admit n2")); // a retry
     CAF_CHECK(contains(output_of(servers, {"member", "admit", "n9"}, rejected), "not a member"));
-    CAF_CHECK(contains(output_of(servers, {"member", "remove", "n3", "--yes"}), "It still runs: stop it"));
+    CAF_CHECK(contains(output_of(servers, {"member", "remove", "n3", "--yes"}), "It is still running: stop it"));
     CAF_CHECK(user.await_voters(0, {0}));
     output_of(servers, {"partition", "create"}, done, {2}); // the node that has left names a member
     CAF_CHECK(contains(output_of(servers, {"status"}, done, {2}), "1 of 1 member"));
@@ -348,9 +348,9 @@ CAF_TEST(status names an initial member with another secret) {
   };
   cluster servers{options};
   servers.start_all();
-  CAF_CHECK(is_rejected_with(
-    servers, "n2 runs, but has no connection to n1: it has closed the connection during the authentication",
-    {"--client-secret-file=" + (files / "0"), "--cluster-id=" + options.cluster_id}));
+  CAF_CHECK(is_rejected_with(servers,
+                             "n2 runs, but has no connection to n1: it closed the connection during authentication",
+                             {"--client-secret-file=" + (files / "0"), "--cluster-id=" + options.cluster_id}));
 }
 
 CAF_TEST(events and entries are printed line by line) {

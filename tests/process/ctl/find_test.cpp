@@ -91,7 +91,7 @@ CAF_TEST(values of each kind need no quotes and mistakes name their remedy) {
   CAF_CHECK(ends(2, "has only coupon", command + "order by_coupon a b"));
   CAF_CHECK(ends(2, "omit the value for coupon", command + "order by_coupon a --until b"));
   CAF_CHECK(ends(2, "--until", command + "order by_coupon --until ''")); // an unset variable must not match all
-  CAF_CHECK(ends(1, "is no unique key", command + "order by_coupon --duplicates"));
+  CAF_CHECK(ends(1, "is not a unique key", command + "order by_coupon --duplicates"));
   CAF_CHECK(ends(2, "--total", command + "order by_coupon --total --count 1"));
 }
 

@@ -266,14 +266,14 @@ CAF_TEST(one member list serves all nodes through growth and lost disks) {
 
   CAF_MESSAGE("the list grows to the five nodes in server.conf");
   shared.pop_back();
-  restart({"n2"}, disk::lost, "exists already");
+  restart({"n2"}, disk::lost, "already exists");
   all_vote();
   CAF_CHECK(sees("nodes/n2", {"get", "key"}, "precious"));
   servers.clear();
   restart(first, disk::lost, "waiting for n4");
   restart(later, disk::kept, "is up");
   for (const auto& node : first)
-    CAF_CHECK(logs(node, "exists already"));
+    CAF_CHECK(logs(node, "already exists"));
 }
 
 CAF_TEST(a rejected command changes no file) {
@@ -299,8 +299,8 @@ CAF_TEST(a rejected command changes no file) {
   tool({"credential", "add", directory, "x", "--permission=read", "--actor=a certificate", password}, 2);
   tool({"credential", "add", directory, "x", "--permission=monitor", "--inspect", password}, 2);
   tool({"credential", "add", directory, "admin", "--renew", "--inspect", password}, 2);
-  CAF_CHECK(
-    contains(tool({"credential", "remove", directory, "admin", "--yes"}, 1), "last credential that administers"));
+  CAF_CHECK(contains(tool({"credential", "remove", directory, "admin", "--yes"}, 1),
+                     "last credential with the permission administer"));
   CAF_CHECK_EQUAL(contents(), before);
   tool({"init", directory, password, "--renew"});
   CAF_CHECK(contents() != before);

@@ -172,7 +172,7 @@ CAF_TEST(wrong values in the variables for TLS are rejected) {
   auto tls = with("KOMMANDER_REQUIRE_TLS=flase");
   CAF_CHECK(tls.end == (ending{2, 0}) && tls.says("flase not in {true,false}"));
   auto pin = with("KOMMANDER_PINNED_CERTIFICATE=zz");
-  CAF_CHECK(pin.end == (ending{2, 0}) && pin.says("\"zz\" is no SHA-256"));
+  CAF_CHECK(pin.end == (ending{2, 0}) && pin.says("\"zz\" is not a SHA-256 digest"));
 }
 
 CAF_TEST(the help groups the commands and has examples) {
@@ -186,7 +186,7 @@ CAF_TEST(the help groups the commands and has examples) {
 CAF_TEST(without a node the program names the address and the option) {
   auto result = run({"status", "--node", own_address() + ":7000"});
   CAF_CHECK(result.end == (ending{4, 0}));
-  CAF_CHECK(result.says(own_address() + ":7000: no process accepts the connection"));
+  CAF_CHECK(result.says(own_address() + ":7000: no process is accepting the connection"));
   CAF_CHECK(result.says("--node host:port"));
   CAF_CHECK(!result.says("--certificate") && !result.says("HTTP"));
 }

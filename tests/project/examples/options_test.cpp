@@ -575,7 +575,7 @@ CAF_TEST(unknown names and empty values in the configuration file are rejected) 
 CAF_TEST(a setting that the configuration file has twice is rejected) {
   for (const std::string between : {"wal-writers = 2\n", "# a comment\n", ""}) {
     options_file mode{"wal-adapter = sqlite\nnode-auth-mode = disabled\n" + between + "node_auth_mode = mutual-tls\n"};
-    rejected({"--config", mode.path()}, {"node-auth-mode is also set in line 2"});
+    rejected({"--config", mode.path()}, {"node-auth-mode is also set on line 2"});
     options_file port{"wal-adapter = sqlite\nclient-port = 7101\n" + between + "client-port = 7102\n"};
     rejected({"--config", port.path()}, {"client-port"});
     options_file flag{"wal-adapter = sqlite\nenable-pre-vote = true\n" + between + "enable-pre-vote = false\n"};

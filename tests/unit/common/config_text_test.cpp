@@ -101,13 +101,13 @@ CAF_TEST(an error names the file and the line but not the value) {
                                                        {"key = # hidden", "key has an empty value"},
                                                        {"key = \"\"", "key has an empty value"},
                                                        {"key = \"hidden", "key has a quote that does not end"},
-                                                       {"key = \"a\" hidden", "key has text after its quotes"},
+                                                       {"key = \"a\" hidden", "key has text after its closing quote"},
                                                        {"key = hidden\x1b", "key has a control character"},
                                                        {"= hidden", "the line has no name"},
                                                        {"[kommander]", "the line begins a section"},
                                                        {"kommander {", "kommander begins a section"},
-                                                       {"port = 2", "port is also set in line 1"},
-                                                       {"raft_port = 2", "raft-port is also set in line 1"}};
+                                                       {"port = 2", "port is also set on line 1"},
+                                                       {"raft_port = 2", "raft-port is also set on line 1"}};
   for (const auto& [line, complaint] : wrong) {
     auto said = x.rejection("port = 1\n" + std::string{line} + "\n");
     CAF_MESSAGE(said);

@@ -149,7 +149,7 @@ CAF_TEST(data of a newer release differ from damaged data) {
   CAF_CHECK(nested.error().code == status::unknown_fields);
   CAF_CHECK_EQUAL(nested.error().message,
                   "cannot decode old_line at byte 9: the data have field 2, but this release knows only 1; a newer "
-                  "release of the application has written them, so upgrade this one");
+                  "release of the application wrote them, so upgrade this one");
   CAF_CHECK(decode<old_order>(encode(new_order{})).error().code == status::unknown_fields);
   CAF_CHECK(decode<std::variant<bool>>(encode(std::variant<bool, nothing>{nothing{}})).error().code
             == status::unknown_fields);

@@ -536,12 +536,12 @@ CAF_TEST(at most four operations copy at a time and others do not fence) {
   x.pass(seconds{2});
   auto given_up = [](int operation, int partition) {
     return "advance " + std::to_string(operation) + " fencing > rolling_back: the operation made no progress for "
-           + "operation_timeout: partition " + std::to_string(partition) + " does not commit its step";
+           + "operation_timeout: partition " + std::to_string(partition) + " is not committing its step";
   };
   CAF_CHECK_EQUAL(x.asked(), given_up(2, 1) + ", " + given_up(4, 3) + ", " + given_up(5, 4) + ", " + given_up(8, 7)
                                + ". If a majority of the partition's disks is lost for good, remove it by force");
   auto queued = x.core.work_in_progress().at(5); // operations 6 and 7 have waited
-  CAF_CHECK(queued.cause.ends_with("the copies of other operations must end first"));
+  CAF_CHECK(queued.cause.ends_with("the copies of other operations must finish first"));
   CAF_CHECK(queued.stalled_for == seconds{2});
 }
 

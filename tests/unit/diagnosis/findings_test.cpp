@@ -63,7 +63,7 @@ CAF_TEST(a broken link is not an outage while a third node follows the leader) {
     replica.leader = {};
   CAF_CHECK_EQUAL(x.codes(), "link_down member_silent");
   CAF_CHECK(x.judged().takes_writes());
-  CAF_CHECK(x.judged().partitions[1].blocker == "does not hear its leader n1");
+  CAF_CHECK(x.judged().partitions[1].blocker == "is not hearing from its leader n1");
 }
 
 CAF_TEST(a missing leader names the voters that cannot elect one) {
@@ -78,7 +78,7 @@ CAF_TEST(a missing leader names the voters that cannot elect one) {
   x.replica(3).failure = "partition 1: the disk is broken";
   CAF_CHECK_EQUAL(x.codes(), "no_leader replica_stopped replica_quarantined");
   CAF_CHECK(x.says(no_leader, "n2 may lack entries and does not vote, n3 has a stopped replica."));
-  CAF_CHECK(x.says(no_leader, "empty no further node") && !x.says(no_leader, "--force"));
+  CAF_CHECK(x.says(no_leader, "do not wipe any more nodes") && !x.says(no_leader, "--force"));
   CAF_CHECK(x.says(replica_stopped, "Partition 1 has stopped on n3: the disk is broken."));
 }
 
@@ -96,7 +96,7 @@ CAF_TEST(a follower without progress for 30 s has a finding with its cause) {
   x.peer(3).stalled_for = 30s;
   CAF_CHECK(x.says(replica_stalled, "Partition 1 on n3 has received nothing for 30 s: the entries of the leader n1"));
   x.peer(3).state = catch_up_state::saturated;
-  CAF_CHECK(x.says(replica_stalled, "its disk does not complete"));
+  CAF_CHECK(x.says(replica_stalled, "its disk is not completing"));
   x.peer(3).problem = "it has rejected the snapshot";
   CAF_CHECK(x.says(replica_stalled, "it has rejected the snapshot."));
   x.node(3).disk_full = true;
@@ -238,7 +238,7 @@ CAF_TEST(a limit has a finding when 80 percent are used) {
   CAF_CHECK_EQUAL(x.codes(), "disk_near_limit sessions_near_limit descriptors_near_limit certificate_expiring");
   CAF_CHECK(x.says(certificate_expiring, "n1 expires in 20 days"));
   x.node(1).certificate_seconds_left = -1;
-  CAF_CHECK(x.says(certificate_expiring, "has expired"));
+  CAF_CHECK(x.says(certificate_expiring, "expired"));
   CAF_CHECK_EQUAL(healthy{51}.codes(), "");
   CAF_CHECK_EQUAL(healthy{52}.codes(), "cluster_near_limit");
 }

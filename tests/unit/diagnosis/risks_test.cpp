@@ -78,7 +78,7 @@ CAF_TEST(a transfer needs a target that can lead) {
   CAF_CHECK_EQUAL(differs(x, {kind::transfer, n2, p1}, "safe"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::transfer, {}, system_partition}, "safe"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::transfer, n1, p1}, "impossible", "already"), "");
-  CAF_CHECK_EQUAL(differs(x, {kind::transfer, n4, p1}, "impossible", "no voter"), "");
+  CAF_CHECK_EQUAL(differs(x, {kind::transfer, n4, p1}, "impossible", "not a voter"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::transfer, n2, partition_id{9}}, "impossible", "no partition 9"), "");
   x.map.preferred.node = n3;
   CAF_CHECK_EQUAL(differs(x, {kind::transfer, n2, p1}, "risky", "preferred leader"), "");

@@ -104,6 +104,6 @@ CAF_TEST(rejected and different credentials have findings) {
   x.node(2).credentials_digest = "other";
   CAF_CHECK(x.says(finding_code::credentials_differ, "2 different lists of credentials: on n1 and n3; on n2."));
   x.node(2).credentials_problem = "line 3 has no right";
-  CAF_CHECK(x.says(finding_code::credentials_rejected, "n2 still uses its earlier credentials: line 3 has no right."));
+  CAF_CHECK(x.says(finding_code::credentials_rejected, "n2 still uses its previous credentials: line 3 has no right."));
   CAF_CHECK_EQUAL(summary_of(x), "degraded 1");
 }

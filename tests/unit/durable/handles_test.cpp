@@ -362,7 +362,7 @@ CAF_TEST(a node ends with its last copy and starts again in the same directory) 
       self->monitor(ann);
     }
     self->receive([&](const caf::down_msg& down) { CAF_CHECK(down.source == ann.address()); });
-    CAF_CHECK(fails_with(call(ann, deposit{1}), status::stopping, "has ended"));
+    CAF_CHECK(fails_with(call(ann, deposit{1}), status::stopping, "has stopped"));
     self->request(ann, caf::infinite, deposit{1})
       .receive([](std::int64_t) { CAF_FAIL("the handle still works"); },
                [](const caf::error& why) { CAF_CHECK(outcome(why) == proposal_outcome::not_applied); });
@@ -562,7 +562,7 @@ CAF_TEST(a node that stops responds to its pending requests) {
   std::move(waiting).receive([](std::int64_t) { CAF_FAIL("the handler has run"); },
                              [](const caf::error& why) { CAF_CHECK(failure_of(why).code == status::stopping); });
   door.opened.set_value();
-  CAF_CHECK(fails_with(call(bank.actor<account>("bob"), deposit{1}), status::stopping, "has ended"));
+  CAF_CHECK(fails_with(call(bank.actor<account>("bob"), deposit{1}), status::stopping, "has stopped"));
 }
 
 CAF_TEST(a client process uses the protected port) {
@@ -590,7 +590,7 @@ CAF_TEST(a client process uses the protected port) {
   self->monitor(ann);
   client = stranger;
   self->receive([](const caf::down_msg&) {});
-  CAF_CHECK(fails_with(call(ann, deposit{5}), status::stopping, "has ended"));
+  CAF_CHECK(fails_with(call(ann, deposit{5}), status::stopping, "has stopped"));
 }
 
 CAF_TEST(a handle without permission learns the reason without waiting for its timeout) {

@@ -299,7 +299,7 @@ CAF_TEST(a node with another disk and an added node get their actors from the ot
   must(x.call<probe>(x.ann, note{"1"}));
   x.crash(3);
   CAF_CHECK_EQUAL(complaint_of([&] { x.call<probe>(x.ann, note{"2"}, {.node = 3}); }),
-                  "node 3 does not run, so it sends no request");
+                  "node 3 is not running, so it sends no request");
   x.replace_disk(3);
   x.add_node();
   x.start_all();

@@ -301,7 +301,7 @@ CAF_TEST(a misused promise fails its handler) {
     return self.open[3] = here.make_promise<std::string>();
   }));
   next_action = [](desk& self, context& here) { self.open[2] = here.make_promise<std::string>(); };
-  CAF_CHECK(says(x.call<desk>("d", act{}), "does not return it"));
+  CAF_CHECK(says(x.call<desk>("d", act{}), "did not return it"));
   next_action = [](desk& self, context&) { self.open.at(1).deliver(std::string(durable_message_bytes_max, ' ')); };
   CAF_CHECK(code_of(x.call<desk>("d", act{})) == status::payload_too_large);
   next_read = [](const desk& self) { text_promise{self.open.at(1)}.deliver("by a read"); };

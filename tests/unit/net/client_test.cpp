@@ -207,7 +207,7 @@ struct port_with_permissions : fixture {
     write_text(file, text);
     guarded = open([](const caller& sender, const confined_request& asked) -> failure_or<bytes> {
       if (asked.payload.view() == "throw")
-        throw std::runtime_error{"a mistake"};
+        throw std::runtime_error{"an error on line"};
       if (!sender.may_use(asked.payload.view()))
         return failure{status::unauthorized, "not your key"};
       return bytes{"checked " + std::string{asked.payload.view()}};

@@ -97,7 +97,7 @@ CAF_TEST(each mistake in the file names its line and its rule) {
     auto parsed = net::parse_credentials("# callers\nbob read" + first_token + " # a remark\r\n" + line);
     CAF_REQUIRE(!parsed);
     const auto& text = parsed.error().message;
-    if (!text.starts_with("has a mistake in line 3: ") || text.find(rule) == std::string::npos
+    if (!text.starts_with("has an error on line 3: ") || text.find(rule) == std::string::npos
         || text.find("wrong-place") != std::string::npos)
       CAF_ERROR(line << " gives: " << text);
   }

@@ -41,7 +41,7 @@ public:
     changed_.notify_all();
     if (auto found = hosts_.find(name); found != hosts_.end())
       return {true, found->second, {}};
-    return {true, {}, "host name '" + name + "' is not resolved: unknown"};
+    return {true, {}, "host name '" + name + "' cannot be resolved: unknown"};
   }
 
 private:
@@ -97,7 +97,7 @@ CAF_TEST(a name is resolved again after each failure and its reason is logged on
   log->sinks().pop_back();
   auto complaints = lines->last_formatted();
   std::erase_if(complaints,
-                [](const std::string& x) { return !contains(x, "'two.example' is not resolved: unknown"); });
+                [](const std::string& x) { return !contains(x, "'two.example' cannot be resolved: unknown"); });
   CAF_CHECK_EQUAL(complaints.size(), 1u);
 }
 

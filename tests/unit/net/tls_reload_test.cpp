@@ -119,7 +119,7 @@ CAF_TEST(a key with a password opens only with that password in PEM and in PKCS 
     write_text(directory / "password", "\n");
     CAF_CHECK(contains(rejection(), "has no password in its first line"));
     write_text(directory / "password", "another secret\n");
-    CAF_CHECK(contains(rejection(), "does not open with the given password"));
+    CAF_CHECK(contains(rejection(), "cannot be decrypted with the given password"));
     write_text(directory / "password", "a secret\r\na further line\n");
     from = load(dialing, from_settings);
     CAF_CHECK(opens());
@@ -140,14 +140,14 @@ CAF_TEST(a certificate that peers would reject does not replace a good one) {
                        x.end = -1h;
                        x.begin = -2h;
                      })),
-                     "has expired on"));
+                     "expired on"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.begin = 1h; })), "is not valid before"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "serverAuth"; })), "purpose"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "clientAuth"; })), "purpose"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "lacks the first address"));
   CAF_CHECK(
     contains(rejection_of(issue(node_request(4), &test_ca)), "names node 4, but the previous one names node 1"));
-  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "no CA in ca_file"));
+  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "not signed by a CA in ca_file"));
   write_text(from_settings.ca_file, other_ca.certificate_text()); // all files of another cluster
   CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "lacks the previous one"));
   write_text(from_settings.ca_file, test_ca.certificate_text());

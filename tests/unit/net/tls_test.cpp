@@ -111,7 +111,7 @@ CAF_TEST(a channel describes its protection) {
 CAF_TEST(a server with an expired certificate is rejected) {
   accepting.request.begin = -48h;
   accepting.request.end = -1h;
-  CAF_CHECK(dialing_rejects("has expired"));
+  CAF_CHECK(dialing_rejects("expired"));
 }
 
 CAF_TEST(a node that dials with an expired certificate is rejected) {
@@ -135,7 +135,7 @@ CAF_TEST(certificates of an expired CA are rejected) {
   old.begin = -48h;
   old.end = -1h;
   test_ca = issue(old);
-  CAF_CHECK(dialing_rejects("has expired"));
+  CAF_CHECK(dialing_rejects("expired"));
 }
 
 CAF_TEST(an expiring or expired certificate causes a warning) {
@@ -143,7 +143,7 @@ CAF_TEST(an expiring or expired certificate causes a warning) {
   CAF_CHECK(contains(load(dialing, settings_of(dialing, "dialing"))->warning(), "expires soon"));
   dialing.request.begin = -48h;
   dialing.request.end = -1h;
-  CAF_CHECK(contains(load(dialing, settings_of(dialing, "dialing"))->warning(), "has expired"));
+  CAF_CHECK(contains(load(dialing, settings_of(dialing, "dialing"))->warning(), "expired"));
   dialing.request.end = 24h * 15;
   CAF_CHECK_EQUAL(load(dialing, settings_of(dialing, "dialing"))->warning(), "");
 }
@@ -455,7 +455,7 @@ CAF_TEST(a pinned certificate is rejected when it has expired or is not valid ye
   accepting.request.end = -1h;
   auto x = pinned_pair(as_it_is);
   CAF_CHECK(!x.open());
-  CAF_CHECK(contains(x.dialing.error, "has expired"));
+  CAF_CHECK(contains(x.dialing.error, "expired"));
   accepting.request.begin = 1h;
   accepting.request.end = 2h;
   auto y = pinned_pair(as_it_is);

@@ -101,9 +101,9 @@ CAF_TEST(a split needs a cluster and a state machine that can divide its state) 
 CAF_TEST(each cause of an absent partition has its own status) {
   stage x;
   x.run([&] { x.members.start(true); });
-  CAF_CHECK(contains(x.locator.why_unavailable(p).reason, "this node asks to join through n2 at host:7002, n3"));
+  CAF_CHECK(contains(x.locator.why_unavailable(p).reason, "this node is trying to join through n2 at host:7002, n3"));
   x.node.bootstrap_members = x.node.contacts;
-  CAF_CHECK(contains(x.locator.why_unavailable(p).reason, "a new cluster begins when"));
+  CAF_CHECK(contains(x.locator.why_unavailable(p).reason, "a new cluster starts once"));
   x.node.links->set_map(two_partitions());
   x.leaders.add(p);
   CAF_CHECK(x.locator.why_unavailable(p).code == status::restore_in_progress);

@@ -219,7 +219,7 @@ CAF_TEST(the store resumes with a flush queued behind the one that has failed) {
     plan->fails_from = 0;
   };
   std::async(std::launch::async, env.held[rocksdb::Env::HIGH]).get();
-  CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waits for space"));
+  CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waiting for space"));
   plan->fails_from = UINT64_MAX;
   x.shared->db.sync();
   plan->fails_from = 0;
@@ -237,7 +237,7 @@ CAF_TEST(each sync after a full disk still waits for its files) {
   for (std::uint64_t i = 1; i <= 3; ++i) {
     CAF_CHECK(x.at().handle(numbered(i)).durable_index == log_index{i - 1});
     plan->fails_from = 0;
-    CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waits for space"));
+    CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waiting for space"));
     plan->fails_from = UINT64_MAX;
     x.shared->db.sync();
   }
@@ -252,10 +252,10 @@ CAF_TEST(messages wait on a full disk and continue by themselves) {
   auto all = x.ask<state_chunk>(export_state{one, 1, {}, {}, 1 << 20}).value().data;
   plan->fails_from = 0;
   auto imported = x.send<import_result>(import_state{two, 1, log_index{1}, 0, all, true});
-  CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waits for space"); }));
+  CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waiting for space"); }));
   CAF_CHECK(count_rows(x.list(one)) == 1);
   auto written = x.send<applied>(numbered(2));
-  CAF_CHECK(test::eventually([&] { return contains(x.list(one), "waits for space"); }));
+  CAF_CHECK(test::eventually([&] { return contains(x.list(one), "waiting for space"); }));
   x.store->read(one, request_key::of_hash(1), [](const key_rows& rows) { CAF_CHECK(rows.get("1") && !rows.get("2")); });
   plan->fails_from = UINT64_MAX;
   CAF_CHECK(imported.get().value().ok);
@@ -273,7 +273,7 @@ CAF_TEST(a store that waits for space closes after the end of its node) {
     caf::scoped_actor node{x.system};
     [[maybe_unused]] auto unanswered =
       node->request(x.machine, caf::infinite, import_state{two, 1, log_index{1}, 0, {}, true});
-    CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waits for space"); }));
+    CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waiting for space"); }));
   }
   x.end();
 }

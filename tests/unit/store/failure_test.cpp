@@ -196,7 +196,7 @@ void resume_rebuild(damaged_cluster& x, std::set<std::size_t>& named) {
     x.crash(each);
   for (auto each : failed)
     CAF_REQUIRE(x.start(each).ok());
-  x.health[*named.begin()]->record_corruption("the scrub has found damage");
+  x.health[*named.begin()]->record_corruption("the scrub found damage");
   x.await_blocker(*named.begin(), "a member is down");
   for (auto each : named)
     x.move_leader(partition_id{each}, each == failed[0] ? failed[1] : failed[0]);

@@ -74,7 +74,7 @@ CAF_TEST(a retried request gets the same part and loses no change) {
   CAF_CHECK(again.data == lost.data && !again.last);
   CAF_CHECK(x.move_part(request).last);
   CAF_CHECK_EQUAL(x.list(two), "a=2 c=3 ");
-  CAF_CHECK(contains(thrown_by([&] { x.at().handle(old); }), "begin a new export"));
+  CAF_CHECK(contains(thrown_by([&] { x.at().handle(old); }), "start a new export"));
 }
 
 CAF_TEST(a part stays small however many rows have changed) {

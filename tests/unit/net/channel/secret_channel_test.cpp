@@ -205,7 +205,7 @@ CAF_TEST(each node must be the dialed one and never this node) {
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1), 0), accepting_end(settings_of(2))), "none");
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(2), 0), accepting_end(settings_of(2))),
                   "it claims to be this node, 2");
-  CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(0)), accepting_end(settings_of(2))), "it does not tell its node id");
+  CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(0)), accepting_end(settings_of(2))), "it did not send its node id");
   // A member responds in the name of another one.
   auto dialing = dialing_end(settings_of(1), 2);
   auto liar = accepting_end(settings_of(3));

@@ -172,7 +172,8 @@ CAF_TEST(a port beyond loopback needs authentication or an explicit setting) {
 CAF_TEST(an invalid pin is rejected without TLS as well) {
   auto x = with(enough);
   x.pinned_certificates = {"zz"};
-  CAF_CHECK_EQUAL(rejection(x, "127.0.0.1"), "pinned_certificates: \"zz\" is no SHA-256: set 64 hexadecimal digits");
+  CAF_CHECK_EQUAL(rejection(x, "127.0.0.1"),
+                  "pinned_certificates: \"zz\" is not a SHA-256 digest: set 64 hexadecimal digits");
 }
 
 CAF_TEST(a secret without TLS needs loopback or an explicit setting) {

@@ -217,7 +217,7 @@ CAF_TEST(a change without a response and without a client has a line) {
   one = nullptr;
   CAF_REQUIRE(closed.reaches(1));
   reply = nullptr;
-  CAF_CHECK(shows("PUT /change", {"running", "unknown: the request has ended without a response"}, true));
+  CAF_CHECK(shows("PUT /change", {"running", "unknown: the request ended without a response"}, true));
 }
 
 CAF_TEST(the line of a download reports whether it was complete) {

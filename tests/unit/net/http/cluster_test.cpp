@@ -173,7 +173,7 @@ CAF_TEST(without a majority a node is not ready and says why) {
   nodes[2]->stop_now();
   CAF_CHECK(test::eventually([&] { return get_from(0, "/readyz").status == 503; }));
   CAF_CHECK(test::eventually([&] {
-    return get_from(0, "/readyz").text.find("[-] partition 1 has no leader: a majority of its replicas must run")
+    return get_from(0, "/readyz").text.find("[-] partition 1 has no leader: a majority of its replicas must be running")
            != std::string::npos;
   }));
   CAF_CHECK_EQUAL(get_from(0, "/livez").status, 200);
