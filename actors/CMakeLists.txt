@@ -56,7 +56,7 @@ kommander_module(node USES coordinator routing
 kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
-         node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
+         node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/worker_manager_actor.cpp
          node/reporter_actor.cpp node/restart_advisor.cpp node/restore_plan.cpp node/store_rebuild.cpp node/erasure.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_module(service USES node COLD

@@ -47,7 +47,7 @@ if(KOMMANDER_OPENTELEMETRY)
 endif()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
-                  ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp
+                  ctl/configuration.cpp ctl/cluster_connection.cpp ctl/cluster_snapshot.cpp
                   ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
                   ctl/recover.cpp ctl/backup_copier.cpp ctl/backup.cpp ctl/archive.cpp ctl/salvage.cpp ctl/check.cpp
                   ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp

@@ -1,11 +1,11 @@
 # The transports, and their connection security. `security` depends on neither CAF nor sockets.
 kommander_module(security USES common LINK OpenSSL::SSL
   CORES log.cpp security/certificate.cpp security/credentials.cpp security/factory.cpp security/greeting.cpp security/keys.cpp
-        security/layered_channel.cpp security/openssl.cpp security/ownership.cpp security/records.cpp security/secret_channel.cpp
-        security/secrets.cpp security/tls_channel.cpp security/tls_context.cpp security/tls_factory.cpp
+        security/nested_layer.cpp security/openssl.cpp security/ownership.cpp security/records.cpp security/secret_layer.cpp
+        security/secrets.cpp security/tls_layer.cpp security/tls_context.cpp security/tls_factory.cpp
         security/tls_verifier.cpp)
 kommander_module(net USES security
-  ACTORS codec/frame.cpp codec/message_codec.cpp link/outbox.cpp link/session.cpp
+  ACTORS codec/frame.cpp codec/message_codec.cpp link/send_queue.cpp link/link_protocol.cpp
          middleman/caf_settings.cpp middleman/client_guard.cpp middleman/doorman.cpp middleman/gateway.cpp middleman/handshake_limiter.cpp middleman/id_probe_actor.cpp
          middleman/packet_filter.cpp middleman/peer_link_actor.cpp middleman/port.cpp middleman/scribe.cpp
          middleman/socket.cpp middleman/system_module.cpp middleman/system_module_${kommander_caf}.cpp

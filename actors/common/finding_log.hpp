@@ -25,28 +25,28 @@ public:
   /// Findings with the same code and node count as one problem, even if their numbers change.
   changes update(const std::vector<finding>& current, time_point now) {
     changes result;
-    std::map<kind, problem> next;
+    std::map<kind, tracked_finding> next;
     for (const auto& each : current) {
-      auto known = problems_.find(kind_of(each));
-      auto is_new = known == problems_.end();
+      auto known = findings_.find(kind_of(each));
+      auto is_new = known == findings_.end();
       auto since = is_new ? now : known->second.since;
       auto was_logged = !is_new && known->second.is_logged;
       auto is_due = now - since >= min_duration;
       if (is_due && !was_logged)
         result.begun.push_back(each);
-      next.emplace(kind_of(each), problem{each, since, is_due});
+      next.emplace(kind_of(each), tracked_finding{each, since, is_due});
     }
-    for (auto& [key, previous] : problems_)
+    for (auto& [key, previous] : findings_)
       if (previous.is_logged && !next.contains(key))
         result.ended.push_back(std::move(previous.last));
-    problems_ = std::move(next);
+    findings_ = std::move(next);
     return result;
   }
 
   /// Returns when this problem was first seen, or nothing if the last update did not include it.
   [[nodiscard]] std::optional<time_point> since(const finding& x) const {
-    auto found = problems_.find(kind_of(x));
-    return found != problems_.end() ? std::optional{found->second.since} : std::nullopt;
+    auto found = findings_.find(kind_of(x));
+    return found != findings_.end() ? std::optional{found->second.since} : std::nullopt;
   }
 
 private:
@@ -57,13 +57,13 @@ private:
     return {x.code, x.node, x.code == finding_code::no_majority ? x.text : x.subject};
   }
 
-  struct problem {
+  struct tracked_finding {
     finding last;
     time_point since{};
     bool is_logged = false;
   };
 
-  std::map<kind, problem> problems_;
+  std::map<kind, tracked_finding> findings_;
 };
 
 } // namespace kommander

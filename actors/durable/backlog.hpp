@@ -34,7 +34,7 @@ public:
   std::vector<incident> suspended;                                 ///< The first few suspended actors.
   std::map<wait_group, open_wait> oldest_waits;
   std::map<std::string, std::uint64_t> due_timers; ///< By actor type.
-  millis time = {};                                ///< Of the audit, in log time.
+  millis time = {};                                ///< Of the backlog scan, in log time.
 
 private:
   /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.

@@ -87,7 +87,7 @@ row_change host_context::retain(std::string name, bytes content, millis retentio
 void earliest_deadlines::add(const row_change& change) {
   auto queue = queue_of(change.name);
   auto& earliest = by_queue[static_cast<std::size_t>(queue)];
-  if (queue == due_queue::waits) // a removal also calls for an audit
+  if (queue == due_queue::waits) // a removal also calls for a backlog scan
     earliest = millis::max();
   else if (change.deadline)
     earliest = std::min(earliest.value_or(millis::max()), *change.deadline);

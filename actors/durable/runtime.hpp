@@ -135,7 +135,7 @@ public:
 
   void set_handler_pool(std::weak_ptr<const blocking_pool> pool);
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
-  /// Returns null before the first audit of the partition's host.
+  /// Returns null before the first backlog scan of the partition's host.
   [[nodiscard]] std::shared_ptr<const backlog> backlog_of(partition_id partition) const;
   void set_awaiting_rules(partition_id partition, bool is_waiting);
   /// Without an error, the backfill has advanced again.

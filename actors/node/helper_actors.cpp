@@ -155,9 +155,9 @@ void helper_actors::start_swim() {
 void helper_actors::start_monitors() {
   diagnosis = spawn_diagnosis(node_.system(), node_.weak(), findings, shared_.clock);
   feed = spawn_status_feed(node_.system(), node_.weak());
-  supervisor =
-    spawn_supervisor(node_.system(), {node_.weak(), forwarder, node_.links->describe(node_.self.id), shared_.logger,
-                                      node_.config.proposal_timeout, node_.config.detached_wal_actors});
+  worker_manager =
+    spawn_worker_manager(node_.system(), {node_.weak(), forwarder, node_.links->describe(node_.self.id), shared_.logger,
+                                          node_.config.proposal_timeout, node_.config.detached_wal_actors});
   if (!reports_.empty())
     reporter = spawn_reporter(node_.system(), std::exchange(reports_, {}), node_.config.detached_wal_actors);
   ticker_ = node_.system().spawn(ticker, tick_interval(node_.config),
@@ -180,10 +180,10 @@ void helper_actors::update_worker_scope(partition_id partition, const leadership
     if (!scopes_.contains(partition))
       node_.send(forwarder, local_leadership_changed{partition, true});
     if (std::exchange(scopes_[partition], scope) != scope)
-      node_.send(supervisor, scope_change{partition, scope});
+      node_.send(worker_manager, scope_change{partition, scope});
   } else if (scopes_.erase(partition) > 0) {
     node_.send(forwarder, local_leadership_changed{partition, false});
-    node_.send(supervisor, scope_change{partition, {}});
+    node_.send(worker_manager, scope_change{partition, {}});
   }
 }
 
@@ -205,7 +205,7 @@ void helper_actors::tick() {
 void helper_actors::stop_services() {
   node_.routes->set({});
   if (!std::exchange(scopes_, {}).empty())
-    caf::anon_send(supervisor, stop_workers{});
+    caf::anon_send(worker_manager, stop_workers{});
   if (auto finder = std::exchange(discovery_, nullptr))
     finder->stop();
   node_.routes->set_calls_receiver({});
@@ -214,7 +214,7 @@ void helper_actors::stop_services() {
 }
 
 void helper_actors::stop_monitors() {
-  shut_down(ticker_, supervisor, diagnosis, feed);
+  shut_down(ticker_, worker_manager, diagnosis, feed);
 }
 
 } // namespace kommander

@@ -19,7 +19,7 @@ struct helper_handles {
   swim_actor swim;
   diagnosis_actor diagnosis;
   status_feed feed;
-  supervisor_actor supervisor;
+  worker_manager_actor worker_manager;
   reporter_actor reporter; ///< Null without a report function, and during shutdown.
   std::shared_ptr<finding_counts> findings = std::make_shared<finding_counts>(); ///< Written by `diagnosis`.
   std::map<raft_id, std::string> bootstrap_rejections;                           ///< See `bootstrap_rejected`.
@@ -40,7 +40,7 @@ public:
   void start_bootstrap();
   /// Starts the actors that depend on the cluster membership.
   void start_services();
-  /// Starts the diagnosis, the status feed, the worker supervisor, the reporter and the ticker.
+  /// Starts the diagnosis, the status feed, the worker manager, the reporter and the ticker.
   void start_monitors();
   /// Responds to another initial member. The cluster may not exist yet.
   caf::result<bootstrap_reply> on_bootstrap_call(const bootstrap_call& call);
@@ -48,7 +48,7 @@ public:
   void on_cluster_found(const cluster_identified& found);
   /// Notifies the failure detector.
   void apply_roster(const cluster_roster& roster);
-  /// Notifies the supervisor if a partition's worker scope changed. `known` null: the partition has left this node.
+  /// Notifies the worker manager if a partition's worker scope changed. `known` null: the partition has left this node.
   void update_worker_scope(partition_id partition, const leadership* known);
   /// Does the same for all partitions with workers.
   void update_worker_scopes(const leadership_core& leaders);
@@ -69,7 +69,7 @@ private:
   std::vector<report_function> reports_; ///< Held until the reporter starts.
   bootstrap_actor bootstrap_;            ///< Null if the cluster exists.
   ticker_actor ticker_;
-  std::map<partition_id, worker_scope> scopes_; ///< Scopes last sent to the supervisor.
+  std::map<partition_id, worker_scope> scopes_; ///< Scopes last sent to the worker manager.
   time_point diagnosed_at_ = node_.now();       ///< Time of the last `diagnosis_tick`.
 };
 

@@ -163,7 +163,7 @@ public:
         else
           start_services();
       },
-      [this](registration_change& x) { send(helpers_.supervisor, std::move(x)); },
+      [this](registration_change& x) { send(helpers_.worker_manager, std::move(x)); },
       [this](const node_tick&) { on_tick(); },
     };
   }

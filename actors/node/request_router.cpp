@@ -118,7 +118,7 @@ caf::result<worker_result> request_router::on_worker_request(worker_request& req
   if (leads(target) && partitions_.contains(target) && leadership_.failure(target).empty()) {
     // One request may bundle many calls, as those of durable actors do, and only its size shows that.
     partitions_.at(target).operations += std::min<std::size_t>(1 + request.payload.size() / 256, 64);
-    return node_.actor->delegate(helpers_.supervisor, local_worker_request{target, std::move(request)});
+    return node_.actor->delegate(helpers_.worker_manager, local_worker_request{target, std::move(request)});
   }
   auto is_unknown =
     request.partition && check_local(target).value_or(operation_result{}).code == status::unknown_partition;

@@ -169,10 +169,10 @@ void status_collector::describe_node(const status_request& query, status_handler
 }
 
 void status_collector::add_worker_problems(node_status found, status_handler next) {
-  if (!sources_.helpers.supervisor)
+  if (!sources_.helpers.worker_manager)
     return add_stalled_work(std::move(found), std::move(next));
   auto result = std::make_shared<node_status>(std::move(found));
-  node_.actor->request(sources_.helpers.supervisor, caf::infinite, get_worker_problems{})
+  node_.actor->request(sources_.helpers.worker_manager, caf::infinite, get_worker_problems{})
     .then(
       [=, this](worker_problem_list& response) {
         result->worker_problems = std::move(response.problems);

@@ -125,7 +125,7 @@ public:
     return count;
   }
 
-  [[nodiscard]] session& cluster() noexcept {
+  [[nodiscard]] cluster_connection& cluster() noexcept {
     return cluster_;
   }
 
@@ -152,7 +152,7 @@ private:
   }
 
   const options& opts_;
-  session cluster_;
+  cluster_connection cluster_;
   std::vector<kommander::member_info> members_; ///< The connected node comes first.
   std::size_t next_ = 0;
   std::optional<http_client> node_;

@@ -240,7 +240,7 @@ private:
 
   const options& opts_;
   const std::string name_;
-  session cluster_{opts_.connection};
+  cluster_connection cluster_{opts_.connection};
   backup_copier copier_{cluster_, opts_};
   std::optional<open_backup> current_; ///< Unset before the first backup, and after a gap.
   std::uint64_t sealed_ms_ = 0;        ///< Latest restorable time.

@@ -73,7 +73,8 @@ private:
   fs::path path_;
 };
 
-backup_report take_backup(session& cluster, const options& opts, const std::string& directory, std::ostream* stream) {
+backup_report take_backup(cluster_connection& cluster, const options& opts, const std::string& directory,
+                          std::ostream* stream) {
   backup_copier copier{cluster, opts};
   for (auto attempt = 1;; ++attempt) {
     open_backup backup{directory, {directory, copier.refresh().machine_name, stream}};
@@ -101,7 +102,7 @@ void create_piped_backup(const options& opts) {
   scratch_directory scratch{temporary_directory()};
   binary_output buffer;
   std::ostream output{&buffer};
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto report = take_backup(cluster, opts, scratch.path(), &output);
   for (const auto& warning : report.warnings)
     std::cerr << "! " << warning << '\n';
@@ -147,7 +148,7 @@ void create_backup(const options& opts) {
   if (is_pipe(opts))
     return create_piped_backup(opts);
   auto report = write_backup_directory(opts.directory, [&] {
-    session cluster{opts.connection};
+    cluster_connection cluster{opts.connection};
     return take_backup(cluster, opts, opts.directory, nullptr);
   });
   print_report(opts, report, "Backup of " + format_precise_time(report.milliseconds) + " in " + opts.directory + ".");

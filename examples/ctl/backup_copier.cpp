@@ -43,7 +43,7 @@ bool is_removed(const partition_map& map, partition_id id) {
 
 } // namespace
 
-backup_copier::backup_copier(session& cluster, const options& opts) : cluster_{cluster}, opts_{opts} {}
+backup_copier::backup_copier(cluster_connection& cluster, const options& opts) : cluster_{cluster}, opts_{opts} {}
 
 // -- nodes ------------------------------------------------------------------------------------------------------------
 

@@ -32,7 +32,7 @@ struct open_backup {
 /// Its functions throw `command_exit` if the backup cannot be written, or the credential is rejected.
 class backup_copier {
 public:
-  backup_copier(session& cluster, const options& opts);
+  backup_copier(cluster_connection& cluster, const options& opts);
 
   /// Refreshes the members, and returns the status of a node.
   kommander::node_status refresh();
@@ -83,7 +83,7 @@ private:
   void copy_last_entries(open_backup& to, kommander::partition_id id);
   http_result post(kommander::raft_id id, const std::string& path, const std::string& body);
 
-  session& cluster_;
+  cluster_connection& cluster_;
   const options& opts_;
   kommander::cluster_roster roster_;
   std::map<kommander::raft_id, http_client> nodes_;

@@ -1,6 +1,6 @@
 #include "certificate_authority.hpp"
 
-#include "session.hpp"
+#include "cluster_connection.hpp"
 
 #include <kommander/text_encoding.hpp>
 #include <openssl/err.h>

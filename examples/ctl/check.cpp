@@ -22,7 +22,7 @@ struct replica_digest {
 };
 
 /// A stopped replica also responds with `errored`, so its status has to tell the two apart.
-bool is_ahead_of(std::uint64_t at, session& cluster, raft_id host, partition_id id) {
+bool is_ahead_of(std::uint64_t at, cluster_connection& cluster, raft_id host, partition_id id) {
   auto node = cluster.node(host);
   auto found = node ? cluster.ask(*node, get_status{{id}}) : failure_or<node_status>{node.error()};
   return found && std::ranges::any_of(found->partitions, [&](const partition_status& x) {
@@ -31,7 +31,7 @@ bool is_ahead_of(std::uint64_t at, session& cluster, raft_id host, partition_id 
 }
 
 /// Fetches the state digest of every replica at the same log index.
-std::vector<replica_digest> digests_of(session& cluster, const options& opts, partition_id id,
+std::vector<replica_digest> digests_of(cluster_connection& cluster, const options& opts, partition_id id,
                                        const std::vector<member_info>& hosts, std::uint64_t at) {
   std::vector<std::future<replica_digest>> pending;
   for (const auto& host : hosts)
@@ -101,7 +101,7 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   return describe(id, leader, compare_digests(digests, all.size() - digests.size()), missing);
 }
 
-comparison compare_replicas(session& cluster, const options& opts, partition_id id,
+comparison compare_replicas(cluster_connection& cluster, const options& opts, partition_id id,
                             const std::vector<member_info>& hosts) {
   constexpr int comparisons_max = 10;
   comparison_target target;
@@ -130,7 +130,7 @@ comparison compare_replicas(session& cluster, const options& opts, partition_id 
 }
 
 /// Returns no hosts if the partition has been removed.
-std::vector<member_info> current_hosts(session& cluster, partition_id id) {
+std::vector<member_info> current_hosts(cluster_connection& cluster, partition_id id) {
   auto map = cluster.read(get_partition_map{});
   auto found = std::ranges::find(map.partitions, id, &partition_info::id);
   if (found == map.partitions.end() || found->state == partition_state::removed)
@@ -141,7 +141,7 @@ std::vector<member_info> current_hosts(session& cluster, partition_id id) {
 }
 
 /// Replicas keep moving during a check, and one that has left is not missing.
-comparison compare_moving_replicas(session& cluster, const options& opts, partition_id id,
+comparison compare_moving_replicas(cluster_connection& cluster, const options& opts, partition_id id,
                                    std::vector<member_info> hosts) {
   constexpr int moves_max = 3;
   for (auto moves = 0;; ++moves) {
@@ -158,7 +158,7 @@ comparison compare_moving_replicas(session& cluster, const options& opts, partit
 } // namespace
 
 void compare_cluster(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   cluster.read(get_settings{}); // fail early if the client lacks permission
   auto roster = cluster.members().roster;
   auto map = cluster.read(get_partition_map{});

@@ -16,7 +16,7 @@ std::ptrdiff_t members_up(const diagnosis& found) {
   return std::ranges::count(found.members, member_health::up, &member_diagnosis::health);
 }
 
-failure_or<diagnosis> diagnosis_of(session& cluster, raft_id id, const get_diagnosis& request) try {
+failure_or<diagnosis> diagnosis_of(cluster_connection& cluster, raft_id id, const get_diagnosis& request) try {
   auto node = cluster.node_if_known(id);
   if (!node)
     return node.error();
@@ -30,7 +30,7 @@ failure_or<diagnosis> diagnosis_of(session& cluster, raft_id id, const get_diagn
 
 } // namespace
 
-diagnosis diagnose(session& cluster, const get_diagnosis& request) {
+diagnosis diagnose(cluster_connection& cluster, const get_diagnosis& request) {
   cluster.members();
   auto best = cluster.read(request, report_timeout);
   std::vector<std::future<failure_or<diagnosis>>> others;
@@ -59,7 +59,7 @@ void write_findings(screen& out, const std::vector<finding>& findings) {
   }
 }
 
-value findings_json(session& cluster, const std::vector<finding>& findings) {
+value findings_json(cluster_connection& cluster, const std::vector<finding>& findings) {
   std::vector<value> result;
   for (const auto& x : findings) {
     std::vector<value> partitions;
@@ -95,7 +95,7 @@ std::vector<std::string> cluster_snapshot::names_of(const std::vector<raft_id>& 
   return result;
 }
 
-cluster_snapshot take_snapshot(session& cluster) {
+cluster_snapshot take_snapshot(cluster_connection& cluster) {
   auto found = diagnose(cluster);
   auto diagnosing_node = cluster.node_if_known(found.node);
   auto via = diagnosing_node ? *diagnosing_node : cluster.any_node();

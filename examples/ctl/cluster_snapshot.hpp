@@ -1,8 +1,8 @@
 /// Point-in-time view of the cluster: one node's diagnosis plus the status of every member.
 #pragma once
 
+#include "cluster_connection.hpp"
 #include "output.hpp"
-#include "session.hpp"
 
 #include <string>
 #include <vector>
@@ -10,12 +10,12 @@
 namespace ctl {
 
 /// Returns the diagnosis of the best-connected member, because the first node may be the isolated one.
-kommander::diagnosis diagnose(session& cluster, const kommander::get_diagnosis& request = {});
+kommander::diagnosis diagnose(cluster_connection& cluster, const kommander::get_diagnosis& request = {});
 
 /// Prints each finding with its code. Consecutive findings with the same remedy share it.
 void write_findings(screen& out, const std::vector<kommander::finding>& findings);
 
-value findings_json(session& cluster, const std::vector<kommander::finding>& findings);
+value findings_json(cluster_connection& cluster, const std::vector<kommander::finding>& findings);
 
 /// A member and the status it reported.
 struct node_view {
@@ -54,6 +54,6 @@ struct cluster_snapshot {
   [[nodiscard]] std::vector<std::string> names_of(const std::vector<kommander::raft_id>& ids) const;
 };
 
-cluster_snapshot take_snapshot(session& cluster);
+cluster_snapshot take_snapshot(cluster_connection& cluster);
 
 } // namespace ctl

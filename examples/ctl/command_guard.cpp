@@ -96,9 +96,9 @@ void kill_descendants() {
 }
 
 /// Main loop of the guard process.
-class supervisor {
+class command_runner {
 public:
-  supervisor(int socket, std::chrono::milliseconds ttl) : socket_{socket}, ttl_{ttl} {
+  command_runner(int socket, std::chrono::milliseconds ttl) : socket_{socket}, ttl_{ttl} {
     ::prctl(PR_SET_NAME, "lock-guard"); // survive `killall kommanderctl`
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
     sigset_t signals;
@@ -205,7 +205,7 @@ command_guard::command_guard(const std::vector<std::string>& command, std::chron
   ::close(ends[guard_ == 0 ? 1 : 0]);
   if (guard_ != 0)
     return;
-  auto result = supervisor{socket_, ttl}.run(command);
+  auto result = command_runner{socket_, ttl}.run(command);
   ::send(socket_, &result, sizeof result, MSG_NOSIGNAL);
   // Closing with unread messages would give the peer an error instead of the result.
   for (guard_message late; ::recv(socket_, &late, sizeof late, 0) > 0;) {

@@ -556,7 +556,7 @@ private:
     }
     for (auto* command :
          {&add(actor, "retry", "Retry messages, timers or effects now", retry_actor_problems, access_level::administer),
-          &add(actor, "delete", "Remove messages, timers or effects permanently", delete_actor_problems,
+          &add(actor, "delete-problem", "Discard failed messages, timers or effects permanently", delete_actor_problems,
                access_level::administer)})
       command->add_option("ID", args.problems, "Ids, from: kommanderctl actor problems")->required()->check(not_empty_);
     declare_repairs(actor);

@@ -16,7 +16,7 @@ struct seed_address {
   failure_or<std::string> cluster;
 };
 
-failure_or<std::string> cluster_id_at(session& cluster, const endpoint& address) try {
+failure_or<std::string> cluster_id_at(cluster_connection& cluster, const endpoint& address) try {
   auto node = cluster.connect_to(address);
   // A failed handshake has the same status as an unreachable node.
   if (!node && node.error().message.find("the peer's certificate is not accepted") != std::string::npos)
@@ -35,7 +35,7 @@ failure_or<std::string> cluster_id_at(session& cluster, const endpoint& address)
 }
 
 /// Returns nothing for a single address, which needs no comparison.
-std::vector<seed_address> identify_clusters(session& cluster, const std::vector<endpoint>& addresses) {
+std::vector<seed_address> identify_clusters(cluster_connection& cluster, const std::vector<endpoint>& addresses) {
   if (addresses.size() < 2)
     return {};
   std::vector<std::future<failure_or<std::string>>> ids;
@@ -87,7 +87,7 @@ void require_one_cluster(const std::vector<seed_address>& seeds) {
 } // namespace
 
 void show_health(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto unverified = identify_clusters(cluster, opts.connection.nodes);
   require_one_cluster(unverified);
   std::erase_if(unverified, [](const seed_address& seed) { return seed.cluster.ok(); });
@@ -123,7 +123,7 @@ void show_health(const options& opts) {
 }
 
 void can_stop(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   get_diagnosis request;
   std::vector<std::string> names;
   for (const auto& node : opts.nodes) {

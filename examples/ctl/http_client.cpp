@@ -61,7 +61,7 @@ http_result to_result(const httplib::Result& found, const std::string& tls_error
 
 } // namespace
 
-http_client::http_client(session& cluster, const options& opts, const member_info& node,
+http_client::http_client(cluster_connection& cluster, const options& opts, const member_info& node,
                          std::chrono::milliseconds read_timeout)
   : token_{opts.connection.security.token} {
   auto name = cluster.name_of(node.id);

@@ -41,7 +41,7 @@ inline std::string partition_url(kommander::partition_id id, const std::string& 
 class http_client {
 public:
   /// Looks up the node's HTTP port. Throws `command_exit` if it has none or does not respond.
-  http_client(session& cluster, const options& opts, const kommander::member_info& node,
+  http_client(cluster_connection& cluster, const options& opts, const kommander::member_info& node,
               std::chrono::milliseconds read_timeout = std::chrono::milliseconds::max());
   ~http_client();
   http_client(http_client&&) noexcept;

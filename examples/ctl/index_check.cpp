@@ -84,7 +84,7 @@ void index_comparison::write(screen& out) const {
     out.write("indexes: not all were compared: " + error, tone::warning);
 }
 
-std::optional<index_comparison> compare_indexes(session& cluster, const options& opts) {
+std::optional<index_comparison> compare_indexes(cluster_connection& cluster, const options& opts) {
   if (cluster.read(get_status{{system_partition}}).machine_name != "durable")
     return std::nullopt;
   index_comparison result;

@@ -26,6 +26,6 @@ struct index_comparison {
 };
 
 /// Returns nothing if the cluster has no index. Shows its progress on standard error.
-std::optional<index_comparison> compare_indexes(session& cluster, const options& opts);
+std::optional<index_comparison> compare_indexes(cluster_connection& cluster, const options& opts);
 
 } // namespace ctl

@@ -87,7 +87,7 @@ command_result hold_lock(const kv::store& keys, const command_guard& guard, cons
 void run_with_lock(const options& opts) {
   std::chrono::milliseconds ttl = opts.store.ttl.count() > 0 ? opts.store.ttl : default_lock_ttl;
   command_guard guard{opts.store.command, ttl}; // must precede and outlive all threads
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto held = await_lock(cluster.keys(opts.timeout), opts, ttl);
   auto keys = cluster.keys(std::min<std::chrono::milliseconds>(ttl, opts.timeout));
   auto period = ttl / 5;

@@ -38,7 +38,7 @@ std::string destination_of(const options& opts) {
 template <class Request>
 void send_to_log(const options& opts, const std::string& what, const std::string& done, Request request) {
   request = with_destination(opts, std::move(request));
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto pending = std::async(std::launch::async,
                             [&] { return cluster.ask(cluster.any_node(), request, opts.timeout + rpc_timeout); });
   progress status_line;
@@ -92,7 +92,7 @@ void roll_back_entry(const options& opts) {
 
 void query_state_machine(const options& opts) {
   auto request = with_destination(opts, query{.payload = bytes{content_of(opts.text)}, .policy = opts.policy});
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto response = cluster.read(request, opts.timeout + rpc_timeout);
   check("query of " + destination_of(opts), failure_of(response));
   screen out;

@@ -20,7 +20,7 @@ namespace {
 constexpr std::chrono::seconds transfer_timeout{30};
 
 /// Returns the leader of a partition. Waits for an election, and for a leader other than `former`.
-raft_id leader_of(session& cluster, partition_id partition, raft_id former = {}) {
+raft_id leader_of(cluster_connection& cluster, partition_id partition, raft_id former = {}) {
   constexpr std::chrono::seconds election_wait{10};
   for (auto deadline = steady_clock::now() + election_wait;;) {
     auto view = diagnose(cluster);
@@ -37,7 +37,7 @@ raft_id leader_of(session& cluster, partition_id partition, raft_id former = {})
 }
 
 /// Sends one leadership transfer request to `leader`. A `target` of 0 picks the most up-to-date replica.
-operation_result transfer_once(session& cluster, partition_id partition, raft_id leader, raft_id target) {
+operation_result transfer_once(cluster_connection& cluster, partition_id partition, raft_id leader, raft_id target) {
   auto node = cluster.node(leader);
   if (!node)
     throw rejection("the leader is unreachable: " + node.error().message);
@@ -48,7 +48,7 @@ operation_result transfer_once(session& cluster, partition_id partition, raft_id
 }
 
 /// Requests a removal at the member itself or, if `member` is invalid, at any node. A retry just waits for the same removal.
-failure request_removal(session& cluster, const raft_actor& member, const change_membership& request,
+failure request_removal(cluster_connection& cluster, const raft_actor& member, const change_membership& request,
                         retry_tracker& tracker) {
   for (auto deadline = steady_clock::now() + request.timeout;;) {
     auto node = member ? member : cluster.any_node();
@@ -68,7 +68,7 @@ failure request_removal(session& cluster, const raft_actor& member, const change
 }
 
 /// Returns a warning if stopping the node would stop writes, otherwise an empty string.
-std::string stop_warning(session& cluster, raft_id id) {
+std::string stop_warning(cluster_connection& cluster, raft_id id) {
   auto name = cluster.name_of(id);
   auto verdict = after_acceptance("the command for " + name, [&] { return diagnose(cluster, {{id}}).without; });
   return verdict.safe ? ""
@@ -77,7 +77,8 @@ std::string stop_warning(session& cluster, raft_id id) {
 }
 
 /// Sends a request that has a `timeout` of its own, and shows `activity` until the response arrives.
-auto ask_with_progress(session& cluster, const raft_actor& node, const auto& request, const std::string& activity) {
+auto ask_with_progress(cluster_connection& cluster, const raft_actor& node, const auto& request,
+                       const std::string& activity) {
   progress status_line;
   status_line.show(activity);
   return cluster.ask(node, request, request.timeout + rpc_timeout);
@@ -86,7 +87,7 @@ auto ask_with_progress(session& cluster, const raft_actor& node, const auto& req
 } // namespace
 
 void transfer(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id partition{*opts.partition};
   cluster.members();
   auto target = opts.node.empty() ? raft_id{} : cluster.find_member(opts.node).id;
@@ -113,7 +114,7 @@ void transfer(const options& opts) {
 }
 
 void reseed_replica(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id partition{*opts.partition};
   auto member = cluster.find_member(opts.node);
   auto name = cluster.name_of(member.id);
@@ -131,7 +132,7 @@ void reseed_replica(const options& opts) {
 }
 
 void erase_deleted_data(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   std::string effect = "All members rewrite their logs and stores, and watches lose their history.";
   if (opts.drop_results)
     effect += " All actor histories lose their contents. After a minute, a retry of any earlier request may get "
@@ -147,7 +148,7 @@ void erase_deleted_data(const options& opts) {
 }
 
 void drain(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto member = cluster.find_member(opts.node);
   auto name = cluster.name_of(member.id);
   auto node = cluster.node(member.id);
@@ -173,7 +174,7 @@ void drain(const options& opts) {
 }
 
 void set_maintenance(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto member = cluster.find_member(opts.node);
   auto name = cluster.name_of(member.id);
   confirm_risks(cluster, opts, {opts.on ? admin_action::maintenance : admin_action::end_maintenance, member.id});
@@ -194,7 +195,7 @@ void set_maintenance(const options& opts) {
 }
 
 void remove_node(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto map = cluster.read(get_partition_map{});
   const auto* former = map.find_former(opts.node);
   auto id = former != nullptr ? former->id : cluster.find_member(opts.node).id;
@@ -234,7 +235,7 @@ void remove_node(const options& opts) {
 }
 
 void admit_node(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto map = cluster.read(get_partition_map{});
   const auto* former = map.find_former(opts.node);
   auto id = former != nullptr ? former->id : cluster.find_member(opts.node).id;

@@ -1,7 +1,7 @@
 /// Command line of kommanderctl.
 #pragma once
 
-#include "session.hpp"
+#include "cluster_connection.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -28,7 +28,7 @@ std::string name_of(partition_id id) {
 /// Detects that a wait has gone `timeout` without progress.
 class stall_detector {
 public:
-  stall_detector(session& cluster, milliseconds timeout) : cluster_{cluster}, timeout_{timeout} {
+  stall_detector(cluster_connection& cluster, milliseconds timeout) : cluster_{cluster}, timeout_{timeout} {
     record_progress();
   }
 
@@ -63,14 +63,15 @@ public:
 private:
   static constexpr std::size_t stalled_work_max = 64; ///< See `node_status::stalled`.
 
-  session& cluster_;
+  cluster_connection& cluster_;
   milliseconds timeout_;
   steady_clock::time_point deadline_;
   std::string cause_;
 };
 
 /// Waits for an operation to finish. Any node can report the result, so the wait survives a node failure.
-change_result wait_for_operation(session& cluster, const std::string& what, change_result last, milliseconds timeout) {
+change_result wait_for_operation(cluster_connection& cluster, const std::string& what, change_result last,
+                                 milliseconds timeout) {
   stall_detector detector{cluster, timeout};
   progress status_line;
   while (!detector.has_stalled(1, [id = last.operation](const stalled_work& work) { return work.operation == id; })) {
@@ -90,7 +91,8 @@ change_result wait_for_operation(session& cluster, const std::string& what, chan
 }
 
 /// Submits a change and waits for it to finish. Throws unless it succeeds.
-change_result change(session& cluster, const options& opts, const std::string& what, change_partitions request) {
+change_result change(cluster_connection& cluster, const options& opts, const std::string& what,
+                     change_partitions request) {
   request.wait = false;
   request.timeout = accept_timeout;
   request.application_moves_data = opts.application_moves_data;
@@ -136,7 +138,7 @@ std::size_t count_unsettled(const partition_map& map, partition_id changed, std:
 } // namespace
 
 void create(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   change_partitions request =
     opts.keys ? create_partition(hash_range{opts.keys->first, opts.keys->second}, partition_id{opts.other})
               : create_partition(partition_id{opts.other});
@@ -146,7 +148,7 @@ void create(const options& opts) {
 }
 
 void split(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id source{*opts.partition};
   partition_id target{opts.other};
   auto map = cluster.read(get_partition_map{});
@@ -160,7 +162,7 @@ void split(const options& opts) {
 }
 
 void merge(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id survivor{*opts.partition};
   partition_id source{opts.other};
   confirm_risks(cluster, opts, {.kind = admin_action::merge, .partition = survivor, .source = source});
@@ -169,7 +171,7 @@ void merge(const options& opts) {
 }
 
 void remove(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id id{*opts.partition};
   change_partitions request = remove_partition(id, opts.allow_unowned_keys);
   auto map = cluster.read(get_partition_map{});
@@ -194,11 +196,11 @@ void remove(const options& opts) {
 
 namespace {
 
-value preference_cell(session& cluster, const leader_preference& preferred) {
+value preference_cell(cluster_connection& cluster, const leader_preference& preferred) {
   return preferred.node ? cluster.name_of(preferred.node) : preferred.zone.empty() ? "" : "zone " + preferred.zone;
 }
 
-void list_preferences(session& cluster, const options& opts) {
+void list_preferences(cluster_connection& cluster, const options& opts) {
   cluster.members();
   auto map = cluster.read(get_partition_map{});
   table all{{{"PARTITION", "partition"}, {"PREFERRED LEADER", "preferred_leader"}}};
@@ -212,7 +214,7 @@ void list_preferences(session& cluster, const options& opts) {
 } // namespace
 
 void set_preferred_leader(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto choices = (opts.node.empty() ? 0 : 1) + (opts.zone.empty() ? 0 : 1) + (opts.clears ? 1 : 0);
   if (choices > 1)
     throw wrong_usage("use only one of NODE, --zone and --none");
@@ -231,7 +233,7 @@ void set_preferred_leader(const options& opts) {
 }
 
 void cancel(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   operation_id id{opts.operation};
   auto what = "cancellation of operation " + to_string(id);
   confirm_risks(cluster, opts, {.kind = admin_action::cancel, .operation = id});
@@ -247,7 +249,7 @@ void cancel(const options& opts) {
 }
 
 void finalize(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   cluster.members();
   confirm(opts, "The previous release cannot run on this cluster afterwards. Finalize the upgrade?");
   auto result = change(cluster, opts, "finalizing the upgrade", finalize_upgrade());
@@ -255,7 +257,7 @@ void finalize(const options& opts) {
 }
 
 void set_replication(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   partition_id id{opts.partition.value_or(0)};
   auto what = "replication of " + (id ? name_of(id) : "all partitions");
   auto voters = cluster.members().roster.in_role(member_role::voter).size();

@@ -15,7 +15,7 @@ namespace ctl {
 class resizing_pause_guard {
 public:
   /// Blocks until running operations have finished or stalled.
-  explicit resizing_pause_guard(session& cluster) : cluster_{cluster} {
+  explicit resizing_pause_guard(cluster_connection& cluster) : cluster_{cluster} {
     auto before = map().paused;
     if (auto paused = pause(); paused.code != kommander::status::success)
       std::cerr << "automatic splits and merges continue during the backup: " << paused.reason << std::endl;
@@ -71,7 +71,7 @@ private:
     }
   }
 
-  session& cluster_;
+  cluster_connection& cluster_;
   std::future<void> renewing_; ///< Its destructor joins the thread.
   std::promise<void> end_;     ///< Destroyed first, which wakes that thread.
 };

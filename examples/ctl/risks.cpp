@@ -11,7 +11,8 @@ namespace ctl {
 
 using namespace kommander;
 
-void confirm_risks(session& cluster, const options& opts, const planned_action& action, const std::string& question) {
+void confirm_risks(cluster_connection& cluster, const options& opts, const planned_action& action,
+                   const std::string& question) {
   if (opts.yes)
     return;
   auto diagnosed = diagnose(cluster, diagnosis_request_for(action));

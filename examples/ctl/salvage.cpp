@@ -197,7 +197,7 @@ private:
   }
 
   const options& opts_;
-  session cluster_{opts_.connection};
+  cluster_connection cluster_{opts_.connection};
   backup_copier copier_{cluster_, opts_};
   std::map<partition_id, survivors> found_;
   std::set<partition_id> copied_; ///< Partitions that have their state, or need none.

@@ -1,6 +1,6 @@
 #include "send_job.hpp"
 
-#include "session.hpp"
+#include "cluster_connection.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,6 +1,6 @@
 #include "sqlite.hpp"
 
-#include "session.hpp"
+#include "cluster_connection.hpp"
 
 #include <kommander/text_encoding.hpp>
 

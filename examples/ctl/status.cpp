@@ -221,7 +221,7 @@ void write_summary(screen& out, const cluster_snapshot& snapshot) {
 }
 
 /// Returns the named node, or the first reachable one if `name` is empty.
-raft_actor chosen_node(session& cluster, const std::string& name) {
+raft_actor chosen_node(cluster_connection& cluster, const std::string& name) {
   auto members = cluster.members();
   if (name.empty())
     return cluster.any_node();
@@ -233,7 +233,7 @@ raft_actor chosen_node(session& cluster, const std::string& name) {
 // -- the cluster ----------------------------------------------------------------------------------------------------
 
 void show_status(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto snapshot = take_snapshot(cluster);
   auto partitions = sorted(snapshot);
   auto operations = operations_table(snapshot);
@@ -273,14 +273,14 @@ void show_status(const options& opts) {
 }
 
 void show_members(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto all = members_table(take_snapshot(cluster));
   print_result(opts, {{"members", all.json()}}, all);
 }
 
 void show_names(const options& opts) {
   auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   for (const auto& member : cluster.members().roster.members)
     if (auto name = cluster.name_of(member.id); std::ranges::all_of(name, is_plain)) // the shell expands the words
       std::cout << name << '\n';
@@ -322,7 +322,7 @@ table replicas_table(const cluster_snapshot& snapshot, const partition_view& x) 
 } // namespace
 
 void show_partitions(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto snapshot = take_snapshot(cluster);
   auto partitions = sorted(snapshot);
   screen out;
@@ -348,7 +348,7 @@ void show_partitions(const options& opts) {
 // -- a node -----------------------------------------------------------------------------------------------------------
 
 void show_settings(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto response = check("request for the settings", cluster.ask(chosen_node(cluster, opts.node), get_settings{}));
   table all{{{"SETTING", "name"}, {"VALUE", "value"}, {"DEFAULT, IF DIFFERENT", "default"}}};
   for (const auto& [name, text] : response.settings) {
@@ -361,7 +361,7 @@ void show_settings(const options& opts) {
 }
 
 void show_metrics(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto response = check("request for the metrics", cluster.ask(chosen_node(cluster, opts.node), get_metrics{}));
   if (opts.json)
     screen{}.write_json({{"metrics", response.text}});

@@ -17,7 +17,7 @@ using namespace kommander;
 
 // -- the connection -----------------------------------------------------------------------------------------------------
 
-store_session::store_session(const options& opts) : cluster_{opts.connection} {
+store_connection::store_connection(const options& opts) : cluster_{opts.connection} {
   try {
     cluster_.members(); // discovers all client ports for the client
   } catch (const command_exit& error) {
@@ -32,11 +32,11 @@ store_session::store_session(const options& opts) : cluster_{opts.connection} {
   client_ = cluster_.start_client();
 }
 
-store_session::~store_session() {
+store_connection::~store_connection() {
   caf::anon_send_exit(client_, caf::exit_reason::user_shutdown);
 }
 
-kv::store store_session::keys(std::chrono::milliseconds timeout) {
+kv::store store_connection::keys(std::chrono::milliseconds timeout) {
   return {cluster_.actors(), client_, timeout};
 }
 
@@ -136,7 +136,7 @@ std::string json_line(const std::string& content) {
 /// `done` prefixes the human-readable output.
 void commit_and_print(const options& opts, kv::transaction txn, const std::string& what, const std::string& done) {
   txn.idempotency_key = opts.store.idempotency_key;
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto written = cluster.keys(opts.timeout).commit(std::move(txn));
   if (!written)
     throw store_error(what, written.error(), true);
@@ -166,7 +166,7 @@ void delete_prefix(const options& opts) {
   if (opts.key.empty())
     throw wrong_usage("the prefix is empty, and would remove all keys. Name a prefix such as users/");
   confirm(opts, "Remove all keys that begin with \"" + opts.key + "\"?");
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto keys = cluster.keys(opts.timeout);
   std::uint64_t removed = 0;
   try {
@@ -251,7 +251,7 @@ void run_transaction(const options& opts) {
 }
 
 void get_value(const options& opts) {
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto found = cluster.keys(opts.timeout).get(opts.key);
   if (!found && kv::rejection_of(found.error()) == kv::rejection_code::missing)
     throw rejection("the key \"" + opts.key + "\" does not exist");
@@ -263,7 +263,7 @@ void get_value(const options& opts) {
 }
 
 void list_values(const options& opts) {
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto keys = cluster.keys(opts.timeout);
   kv::list_request request{.prefix = opts.key, .keys_only = opts.store.keys_only};
   for (auto remaining = opts.lines > 0 ? opts.lines : UINT64_MAX; remaining > 0;) {
@@ -284,7 +284,7 @@ void list_values(const options& opts) {
 
 void watch_values(const options& opts) {
   using clock = std::chrono::steady_clock;
-  store_session cluster{opts};
+  store_connection cluster{opts};
   auto keys = cluster.keys(opts.timeout);
   kv::watch_request request{opts.key, opts.store.exact, opts.store.position};
   auto remaining = opts.lines > 0 ? opts.lines : UINT64_MAX;

@@ -9,17 +9,17 @@
 namespace ctl {
 
 /// Client of a cluster that serves the store.
-class store_session {
+class store_connection {
 public:
   /// Throws `command_exit` if no node responds, or if the cluster runs a different state machine.
-  explicit store_session(const options& opts);
-  ~store_session();
+  explicit store_connection(const options& opts);
+  ~store_connection();
 
   /// Returns a store handle whose operations time out after `timeout`.
   kommander::kv::store keys(std::chrono::milliseconds timeout);
 
 private:
-  session cluster_;
+  cluster_connection cluster_;
   kommander::client_actor client_;
 };
 

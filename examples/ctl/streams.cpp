@@ -42,7 +42,7 @@ std::string event_row(const std::string& name, const nlohmann::ordered_json& fie
 }
 
 /// Returns 0 if the node does not say, which also asks for the beginning of a log.
-std::uint64_t first_retained_index(session& cluster, raft_id member, partition_id partition) {
+std::uint64_t first_retained_index(cluster_connection& cluster, raft_id member, partition_id partition) {
   auto node = cluster.node_if_known(member);
   auto status = node ? cluster.ask(*node, get_partition_status{partition}) : node.error();
   return status ? status->first.value() : 0;
@@ -67,7 +67,7 @@ struct line_printer {
 } // namespace
 
 void show_events(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto member = cluster.find_member(opts.node.empty() ? to_string(cluster.members().self.id) : opts.node);
   line_printer out{opts.lines};
   std::string name;
@@ -91,7 +91,7 @@ void show_events(const options& opts) {
 }
 
 void show_log(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   auto roster = cluster.members().roster;
   // The leader comes first, because a follower may lack an entry that was just acknowledged.
   auto leader = cluster.read(get_leader{partition_id{*opts.partition}}).leader.id;

@@ -130,7 +130,7 @@ void show_load(const cluster_snapshot& snapshot, std::map<raft_id, sample>& last
 } // namespace
 
 void show_top(const options& opts) {
-  session cluster{opts.connection};
+  cluster_connection cluster{opts.connection};
   screen out;
   std::map<raft_id, sample> last;
   auto count = opts.pages != 0 || isatty(STDOUT_FILENO) == 1 ? opts.pages : 1;

@@ -23,7 +23,7 @@ void release_https_peer(void*, void* peer, CRYPTO_EX_DATA*, int, long, void*) {
 
 int verify_https_peer(X509_STORE_CTX* presented, void* argument) {
   auto& peer = *static_cast<https_peer*>(argument);
-  net::tls_verifier verifier{peer.rules, net::channel_side::dialing, peer.node};
+  net::tls_verifier verifier{peer.rules, net::layer_side::dialing, peer.node};
   auto good = verifier.verify(*presented);
   try {
     std::lock_guard guard{peer.mutex};

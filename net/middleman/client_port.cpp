@@ -28,14 +28,14 @@ net::socket_limits limits_of(const client_port_limits& port_limits, caf::actor_i
   return limits;
 }
 
-net::socket_limits_ptr client_limits(std::chrono::milliseconds timeout, net::channel_factory_ptr channels,
+net::socket_limits_ptr client_limits(std::chrono::milliseconds timeout, net::layer_factory_ptr layers,
                                      const client_security& own, const endpoint& where) {
   net::socket_limits limits;
   limits.peers = net::peer_role::server;
   limits.payload_bytes_max = net::response_bytes_max;
   limits.handshake_timeout = timeout;
   limits.any_destination = true;
-  limits.channels = std::move(channels);
+  limits.layers = std::move(layers);
   limits.content_types = net::client_response_types();
   limits.token = own.token;
   limits.purpose = to_string(where) + '\n' + own.token + '\n' + own.security.certificate_file;
@@ -136,19 +136,19 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
   auto at = net::own_address(where, net::resolve);
   if (!at.ok())
     return at.error();
-  auto secured = net::make_channel_factory(security.security,
-                                           {net::channel_purpose::clients, security.node, security.cluster_id, *at});
+  auto secured =
+    net::make_layer_factory(security.security, {net::layer_purpose::clients, security.node, security.cluster_id, *at});
   if (!secured.ok())
     return secured.error();
   auto access = net::access_control::open(security.security, audit_trail_of(&system, node.id()));
   if (!access)
     return access.error();
   auto rules = limits_of(limits, node.id());
-  rules.channels = secured->channels;
+  rules.layers = secured->layers;
   rules.resources = admission_of(&system, node.id());
   auto shared = std::make_shared<const net::guard_rules>(net::guard_rules{
     caf::actor_cast<caf::weak_actor_ptr>(node), *access, security.confine, security.audit_worker, rules.resources});
-  rules.admit = [&system, shared](const net::channel_peer& peer, const std::string& address, const std::string& token,
+  rules.admit = [&system, shared](const net::layer_peer& peer, const std::string& address, const std::string& token,
                                   std::function<void()> close) {
     return net::spawn_client_guard(system, shared, {address, peer, net::proof_of_token(token)}, std::move(close));
   };
@@ -182,13 +182,13 @@ failure_or<raft_actor> connect(caf::actor_system& system, const endpoint& node, 
   auto untried = found.hosts.size();
   for (const auto& host : found.hosts) {
     endpoint where{host, node.port}; // the need for TLS depends on the address, not on the name
-    auto secured = net::make_channel_factory(security.security,
-                                             {net::channel_purpose::clients, {}, security.cluster_id, where, false});
+    auto secured =
+      net::make_layer_factory(security.security, {net::layer_purpose::clients, {}, security.cluster_id, where, false});
     if (!secured.ok())
       return secured.error();
     auto attempt_timeout = time_left(end) / untried--; // a silent address must leave time for the others
     response = connect_to(self, *access, {where, node.host, security.node},
-                          client_limits(timeout, secured->channels, security, where), attempt_timeout);
+                          client_limits(timeout, secured->layers, security, where), attempt_timeout);
     if (response.ok())
       break;
   }

@@ -116,7 +116,7 @@ doorman::doorman(caf::io::network::default_multiplexer& loop, network_state_ptr 
     loop_{loop},
     state_{std::move(state)},
     limits_{std::move(limits)},
-    rate_limiter_{limits_->channels
+    rate_limiter_{limits_->layers
                     ? std::make_shared<handshake_limiter>(limits_->handshakes_per_second, limits_->handshake_burst)
                     : nullptr},
     acceptor_{loop, socket, state_, rate_limiter_} {

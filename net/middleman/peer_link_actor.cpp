@@ -10,10 +10,10 @@ namespace kommander::net {
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
   : peer_link_actor::base{config},
     settings_{std::move(settings)},
-    outbox_{{.frame_bytes_max = settings_.context.frame_bytes_max,
-             .message_bytes_max = settings_.context.message_bytes_max,
-             .queue_bytes_max = settings_.context.link_queue_bytes}},
-    session_{
+    send_queue_{{.frame_bytes_max = settings_.context.frame_bytes_max,
+                 .message_bytes_max = settings_.context.message_bytes_max,
+                 .queue_bytes_max = settings_.context.link_queue_bytes}},
+    protocol_{
       settings_.context.cluster_id,
       settings_.context.self.id,
       settings_.peer.id,
@@ -57,7 +57,7 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
 
 void peer_link_impl::on_exit() {
   close_connection();
-  outbox_.clear();
+  send_queue_.clear();
   settings_ = {}; // the network thread may hold the last handle, and must not destroy application objects
 }
 
@@ -108,7 +108,7 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
   remote_gateway_ = remote;
   monitor(remote_gateway_);
   phase_ = phase::greeting;
-  session_.begin(++next_epoch_);
+  protocol_.begin(++next_epoch_);
   send_greeting(frame_kind::hello);
 }
 
@@ -118,7 +118,7 @@ void peer_link_impl::mark_up() {
   peer_process_ = remote_gateway_->node();
   phase_ = phase::up;
   window_ = {};
-  window_.on_sent(session_.unacked(), local_time(last_sent_)); // the hello measures a round trip
+  window_.on_sent(protocol_.unacked(), local_time(last_sent_)); // the hello measures a round trip
   backoff_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
   next_problem_log_ = {};
@@ -140,7 +140,7 @@ void peer_link_impl::mark_down(const std::string& reason, bool is_logged) {
   if (!is_logged || phase_ == phase::up)
     counters_.rejection.clear();
   close_connection();
-  outbox_.clear();
+  send_queue_.clear();
   phase_ = phase::down;
   if (settings_.dials)
     schedule_redial();
@@ -204,8 +204,8 @@ std::string peer_link_impl::accept_identity(frame_kind kind, const introduction&
     return reason;
   }
   peer_.set_identity(identity);
-  outbox_.set_format(std::min(identity.format, format_max()));
-  session_.set_message_ids(identity.node, own_identity().node);
+  send_queue_.set_format(std::min(identity.format, format_max()));
+  protocol_.set_message_ids(identity.node, own_identity().node);
   return {};
 }
 
@@ -245,7 +245,7 @@ void peer_link_impl::on_send(link_send& batch) {
   }
   for (auto& message : batch.messages)
     if (message.to == peer_.id() || message.to == settings_.peer.id)
-      outbox_.push(std::move(message));
+      send_queue_.push(std::move(message));
     else // for another disk of this node
       ++counters_.dropped_messages;
   if (unflushed_messages_ == 0)
@@ -260,8 +260,8 @@ void peer_link_impl::flush() {
   if (phase_ != phase::up)
     return;
   auto t = local_time(now());
-  auto can_send_entries = [&] { return session_.can_send_entries() && session_.unacked() < window_.window(t); };
-  while (auto body = outbox_.next(can_send_entries(), session_.can_send_control(), window_.body_bytes(t)))
+  auto can_send_entries = [&] { return protocol_.can_send_entries() && protocol_.unacked() < window_.window(t); };
+  while (auto body = send_queue_.next(can_send_entries(), protocol_.can_send_control(), window_.body_bytes(t)))
     send_frame(body->fragment_total == 0 ? frame_kind::data : frame_kind::fragment, std::move(*body));
 }
 
@@ -272,10 +272,10 @@ void peer_link_impl::send_greeting(frame_kind kind) {
 }
 
 void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
-  auto next = session_.make_frame(kind, std::move(content));
+  auto next = protocol_.make_frame(kind, std::move(content));
   counters_.sent_bytes += next.body.size();
   last_sent_ = now();
-  window_.on_sent(session_.acked() + session_.unacked(), local_time(last_sent_));
+  window_.on_sent(protocol_.acked() + protocol_.unacked(), local_time(last_sent_));
   if (kind == frame_kind::hello) {
     hello_ = std::move(next);
     return send_hello();
@@ -295,7 +295,7 @@ void peer_link_impl::send_hello() {
 void peer_link_impl::on_frame(const frame& received) {
   switch (received.kind) {
     case frame_kind::rejection:
-      if (phase_ == phase::greeting && received.epoch == session_.epoch())
+      if (phase_ == phase::greeting && received.epoch == protocol_.epoch())
         on_rejection(std::string{received.body.view()});
       return;
     case frame_kind::hello:
@@ -325,7 +325,7 @@ void peer_link_impl::on_rejection(const std::string& reason) {
 /// learned of another node's restart.
 void peer_link_impl::on_welcome(const frame& received, const introduction& content) {
   auto is_first = phase_ == phase::greeting && received.sequence == 1;
-  if (received.epoch != session_.epoch() || (!is_first && phase_ != phase::up)) {
+  if (received.epoch != protocol_.epoch() || (!is_first && phase_ != phase::up)) {
     ++counters_.frames_rejected;
     return;
   }
@@ -369,7 +369,7 @@ void peer_link_impl::on_hello(const frame& received, const introduction& content
   auto has_begun = phase_ == phase::greeting || phase_ == phase::up;
   auto has_priority = settings_.dials && settings_.context.self.id < settings_.peer.id;
   if ((has_begun && has_priority) || !remote || received.sequence != 1
-      || (phase_ == phase::up && received.epoch == session_.epoch())) {
+      || (phase_ == phase::up && received.epoch == protocol_.epoch())) {
     ++counters_.frames_rejected;
     return;
   }
@@ -381,13 +381,13 @@ void peer_link_impl::on_hello(const frame& received, const introduction& content
     close_connection(); // abandon our own attempt
   if (remote_gateway_)
     demonitor(remote_gateway_->address());
-  outbox_.clear();
+  send_queue_.clear();
   // Close older connections of the same process.
   settings_.access.loop->post(
     [state = settings_.access.state, peer = remote->node()] { state->connections.disconnect(peer, false); });
   remote_gateway_ = remote;
   monitor(remote_gateway_);
-  session_.begin(received.epoch);
+  protocol_.begin(received.epoch);
   mark_up();
   learn_address(received.kind, content.address);
   process_frame(received);
@@ -402,20 +402,20 @@ void peer_link_impl::send_rejection(const frame& hello, std::string reason) {
 
 void peer_link_impl::process_frame(const frame& received) {
   std::vector<raft_message> messages;
-  switch (session_.receive(received, messages)) {
+  switch (protocol_.receive(received, messages)) {
     case frame_verdict::ignored: ++counters_.frames_rejected; return;
-    case frame_verdict::violation: ++counters_.frames_rejected; return mark_down(session_.violation());
+    case frame_verdict::violation: ++counters_.frames_rejected; return mark_down(protocol_.violation());
     case frame_verdict::accepted: break;
   }
   ++counters_.frames_received;
   counters_.received_bytes += received.body.size();
   last_received_ = now();
-  window_.on_acked(session_.acked(), local_time(last_received_));
+  window_.on_acked(protocol_.acked(), local_time(last_received_));
   if (!messages.empty())
     settings_.context.deliver(peer_.id(), std::move(messages));
-  if (!outbox_.empty())
+  if (!send_queue_.empty())
     flush(); // the frame may have acknowledged enough bytes
-  if (session_.ack_is_urgent())
+  if (protocol_.ack_is_urgent())
     send_frame(frame_kind::ack);
 }
 
@@ -438,7 +438,7 @@ void peer_link_impl::on_tick() {
         if (state->connections.is_receiving(peer, keepalive_interval))
           caf::anon_send(link, frame_arriving{});
       });
-  outbox_.tick(session_.unacked());
+  send_queue_.tick(protocol_.unacked());
   check_peer_timeout();
   if (phase_ == phase::greeting)
     send_hello(); // if both sides dial, CAF may change the connection without notice, and lose the hello
@@ -446,7 +446,7 @@ void peer_link_impl::on_tick() {
     mark_down("another member knows a later start from its disk"); // its next hello gets the rejection
   if (phase_ == phase::up && identity_summary(own_identity()) != sent_identity_)
     send_greeting(frame_kind::welcome);
-  if (phase_ == phase::up && (session_.ack_is_pending() || t - last_sent_ >= keepalive_interval))
+  if (phase_ == phase::up && (protocol_.ack_is_pending() || t - last_sent_ >= keepalive_interval))
     send_frame(frame_kind::ack);
   delayed_send(this, link_tick, tick_link{});
 }
@@ -467,9 +467,9 @@ link_status peer_link_impl::status() {
   result.peer = settings_.peer.id;
   result.connected = phase_ == phase::up;
   result.stalled = result.connected && now() - last_received_ > keepalive_overdue;
-  result.queued_bytes = outbox_.queued_bytes();
-  result.unacked_bytes = session_.unacked();
-  result.dropped_messages += outbox_.dropped();
+  result.queued_bytes = send_queue_.queued_bytes();
+  result.unacked_bytes = protocol_.unacked();
+  result.dropped_messages += send_queue_.dropped();
   return result;
 }
 

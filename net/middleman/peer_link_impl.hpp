@@ -5,8 +5,8 @@
 
 #include "actors/common/entropy.hpp"
 #include "net/link/connected_peer.hpp"
-#include "net/link/outbox.hpp"
-#include "net/link/session.hpp"
+#include "net/link/link_protocol.hpp"
+#include "net/link/send_queue.hpp"
 #include "net/log.hpp"
 #include "net/middleman/peer_link_actor.hpp"
 #include "net/middleman/system_module.hpp"
@@ -74,8 +74,8 @@ private:
 
   link_settings settings_;
   std::shared_ptr<spdlog::logger> log_ = network_log();
-  outbox outbox_;
-  link_session session_;
+  send_queue send_queue_;
+  link_protocol protocol_;
   send_window window_;
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_gateway_; ///< The peer's gateway, while a connection to it is open.
@@ -88,7 +88,7 @@ private:
   time_point last_received_{}; ///< Time of the last frame, or of the last change of `phase_`.
   time_point last_sent_{};
   time_point last_tick_{};
-  std::size_t unflushed_messages_ = 0; ///< Messages added to the outbox since the last flush.
+  std::size_t unflushed_messages_ = 0; ///< Messages added to the send queue since the last flush.
   time_point down_since_{};            ///< When the link started or last lost its connection.
   time_point next_problem_log_{};
   time_point next_rejection_log_{};

@@ -136,7 +136,7 @@ void socket_stream::send_now(const manager_ptr& manager, std::span<const char> w
   free_if_large(wr_buf());
 }
 
-std::string check_frame_sender(const channel_peer& peer, raft_id sender) {
+std::string check_frame_sender(const layer_peer& peer, raft_id sender) {
   if (!peer.authenticated)
     return "its connection is not authenticated as " + node_label(sender);
   if (peer.client)
@@ -163,9 +163,9 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
     stream_.on_written = [this] { account_output(0, false); };
   if (!limits_->token.empty())
     cafx::append(output_, token_packet(limits_->token));
-  if (limits_->channels)
-    channel_ = limits_->channels->make(origin_.accepted ? channel_side::accepting : channel_side::dialing,
-                                       origin_.expected, origin_.address);
+  if (limits_->layers)
+    layer_ = limits_->layers->make(origin_.accepted ? layer_side::accepting : layer_side::dialing, origin_.expected,
+                                   origin_.address);
 }
 
 scribe::~scribe() {
@@ -186,10 +186,10 @@ void scribe::configure_read(caf::io::receive_policy::config) {
   stream_.configure_read(
     caf::io::receive_policy::at_most(limits_->resources ? client_io_bytes_max : socket_io_bytes_max));
   stream_.start(this);
-  if (!channel_)
+  if (!layer_)
     return;
-  channel_bytes wire;
-  auto started = channel_->start(wire);
+  layer_bytes wire;
+  auto started = layer_->start(wire);
   write_to_socket(wire);
   if (!started)
     fail_authentication(started.error().message);
@@ -299,7 +299,7 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
   last_received_ = clock::now();
   const auto* bytes = static_cast<const char*>(data);
   headers_in_last_read_ = 0;
-  auto keep_reading = channel_ ? on_wire_bytes(context, {bytes, n}) : on_plaintext(context, {bytes, n});
+  auto keep_reading = layer_ ? on_wire_bytes(context, {bytes, n}) : on_plaintext(context, {bytes, n});
   if (headers_in_last_read_ == 0)
     last_partial_read_ = last_received_;
   return keep_reading;
@@ -362,7 +362,7 @@ bool scribe::on_payload(cafx::execution_context* context, cafx::byte_buffer& pay
 /// Past the broker, a request's connection is unknown, so each client connection gets its own receiver.
 void scribe::route_request() {
   if (receiver_.id == 0)
-    receiver_ = limits_->admit(channel_ ? channel_->peer() : channel_peer{}, origin_.address, filter_.take_token(),
+    receiver_ = limits_->admit(layer_ ? layer_->peer() : layer_peer{}, origin_.address, filter_.take_token(),
                                [self = scribe_handle{this}] { self->disconnect(); });
   write_big_endian(cafx::chars(header_).subspan(24, 8), receiver_.id);
 }
@@ -372,7 +372,7 @@ bool scribe::has_forged_sender() {
   auto sender = filter_.frame_sender();
   if (!limits_->requires_authentication || !sender)
     return false;
-  auto reason = check_frame_sender(channel_->peer(), *sender);
+  auto reason = check_frame_sender(layer_->peer(), *sender);
   if (reason.empty())
     return false;
   ++state_->counters.dropped_packets;
@@ -403,11 +403,11 @@ bool scribe::reject() {
 }
 
 bool scribe::on_wire_bytes(cafx::execution_context* context, std::span<const char> wire) {
-  channel_bytes plain;
-  channel_bytes response;
-  auto was_open = channel_->is_open();
-  auto received = channel_->receive(wire, plain, response);
-  is_authenticating_ = !channel_->is_open();
+  layer_bytes plain;
+  layer_bytes response;
+  auto was_open = layer_->is_open();
+  auto received = layer_->receive(wire, plain, response);
+  is_authenticating_ = !layer_->is_open();
   write_to_socket(response); // even if the connection is about to close
   if (!received)
     return fail_authentication(received.error().message);
@@ -417,7 +417,7 @@ bool scribe::on_wire_bytes(cafx::execution_context* context, std::span<const cha
 /// Enforces the handshake size limit, and sends the held-back output once the handshake completes.
 bool scribe::on_handshake_bytes(std::size_t wire_bytes) {
   pre_auth_bytes_ += wire_bytes;
-  if (!channel_->is_open())
+  if (!layer_->is_open())
     return pre_auth_bytes_ <= limits_->pre_auth_bytes_max
            || fail_authentication("it has sent " + std::to_string(pre_auth_bytes_) + " bytes without authentication");
   ++state_->counters.authenticated;
@@ -462,14 +462,14 @@ void scribe::write_to_socket(std::span<const char> wire) {
 bool scribe::send_output() {
   if (output_.empty())
     return true;
-  if (channel_ && !channel_->is_open())
+  if (layer_ && !layer_->is_open())
     return output_.size() <= limits_->pre_auth_bytes_max
            || fail_authentication("it is not authenticated, and too much output waits for it");
   std::span<const char> packets = cafx::chars(output_);
   state_->counters.from_broker += count_messages(packets);
-  channel_bytes wire;
-  auto encoded = channel_ ? channel_->send(packets, wire) : done{};
-  write_to_socket(channel_ ? wire : packets);
+  layer_bytes wire;
+  auto encoded = layer_ ? layer_->send(packets, wire) : done{};
+  write_to_socket(layer_ ? wire : packets);
   output_.clear();
   free_if_large(output_, limits_->resources != nullptr);
   return encoded.ok() || fail_authentication(encoded.error().message);
@@ -499,8 +499,8 @@ std::string scribe::rejection_reason(const caf::error& error) const {
 
 std::string scribe::explain(const caf::error& error) const {
   // The peer checks our certificate after its handshake, and then closes the connection without a reason.
-  if (channel_ && stream_.was_established()) {
-    auto [valid_from, valid_until] = limits_->channels->own_validity();
+  if (layer_ && stream_.was_established()) {
+    auto [valid_from, valid_until] = limits_->layers->own_validity();
     if (valid_until < 0)
       return "the certificate of this process has expired: renew it, for example with kommanderctl init --renew";
     if (valid_from > 0)

@@ -12,7 +12,7 @@
 #include "net/middleman/handshake_limiter.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/socket_limits.hpp"
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 
 #include <caf/io/all.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
@@ -72,12 +72,12 @@ struct connection_origin {
 };
 
 /// Returns why `peer` must not send a frame as `sender`. Empty: it may.
-std::string check_frame_sender(const channel_peer& peer, raft_id sender);
+std::string check_frame_sender(const layer_peer& peer, raft_id sender);
 
 /// CAF's broker sees this object as a connection. Only the middleman's thread calls its functions, except for the
 /// constructor and where a function says otherwise.
 ///
-/// A channel, if there is one, decodes the received bytes and encodes the broker's output. It holds back this output
+/// A layer, if there is one, decodes the received bytes and encodes the broker's output. It holds back this output
 /// until the peer is authenticated.
 class scribe final : public caf::io::scribe {
 public:
@@ -172,12 +172,12 @@ private:
   cafx::byte_buffer header_;       ///< Header of the packet that is being read.
   cafx::byte_buffer broker_input_; ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
-  channel_ptr channel_; ///< Null if the connection is not protected.
+  layer_ptr layer_; ///< Null if the connection is not protected.
   request_receiver receiver_;
   cafx::byte_buffer output_;                      ///< Broker output since its last flush.
   std::optional<cafx::byte_buffer> paused_input_; ///< Decoded bytes held back while paused. Unset: not paused.
   cafx::byte_buffer packet_;                      ///< Decoded part of a packet.
-  std::size_t pre_auth_bytes_ = 0;                ///< Bytes received before the channel was open.
+  std::size_t pre_auth_bytes_ = 0;                ///< Bytes received before the layer was open.
   bool lacks_broker_route_ = false;               ///< True if the broker kept the peer's older connection instead.
   bool launched_ = false;
   bool is_flush_posted_ = false;

@@ -12,7 +12,7 @@
 #include <caf/fwd.hpp>
 
 #include "net/middleman/client_account.hpp"
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::net {
 
@@ -39,19 +39,19 @@ struct socket_limits {
   std::uint64_t destination = 0;                        ///< The only actor that accepts messages. 0: none.
   bool any_destination = false;                         ///< Accept responses addressed to any actor.
   std::set<std::string, std::less<>> content_types;     ///< Accepted message types.
-  bool requires_authentication = false; ///< True if the channel must have authenticated the sender of each frame.
+  bool requires_authentication = false; ///< True if the layer must have authenticated the sender of each frame.
 
   admission_ptr resources; ///< Client port: replaces `connections_max` and `unsent_bytes_max`.
   /// Client port: spawns a connection's receiver on its first request. `token` is empty if the client presented none.
   /// `close` closes the connection, and may be called from any thread.
-  std::function<request_receiver(const channel_peer& peer, const std::string& address, const std::string& token,
+  std::function<request_receiver(const layer_peer& peer, const std::string& address, const std::string& token,
                                  std::function<void()> close)>
     admit;
   std::string token;   ///< Client: token that precedes its handshake. Empty: none.
   std::string purpose; ///< Client: port and credential. Only connections with equal values replace each other.
 
   // Before the peer is authenticated.
-  channel_factory_ptr channels;              ///< Protection of each connection. Null: none.
+  layer_factory_ptr layers;                  ///< Protection of each connection. Null: none.
   std::size_t pre_auth_bytes_max = 64 << 10; ///< Limit on received bytes, and on held-back output.
   std::uint32_t handshakes_per_second = 50;  ///< Maximum failed handshakes per address and port.
   std::uint32_t handshake_burst = 200;       ///< Maximum failed handshakes at once, per address and port.

@@ -1,6 +1,6 @@
 #include <mutex>
 
-#include "net/link/session.hpp"
+#include "net/link/link_protocol.hpp"
 #include "net/middleman/gateway.hpp"
 #include "net/middleman/peer_link_actor.hpp"
 #include "net/middleman/port.hpp"
@@ -20,7 +20,8 @@ socket_limits limits_of(const transport_context& context, caf::actor_id gateway_
   socket_limits limits;
   limits.payload_bytes_max = context.frame_bytes_max + frame_overhead_bytes;
   // A correct link is stopped by its send window long before this limit.
-  limits.unsent_bytes_max = 2 * (context.link_window_bytes + session_limits{}.control_bytes) + context.frame_bytes_max;
+  limits.unsent_bytes_max =
+    2 * (context.link_window_bytes + link_protocol_limits{}.control_bytes) + context.frame_bytes_max;
   limits.connections_max = context.connections_max;
   limits.handshake_timeout = context.handshake_timeout;
   limits.idle_timeout = 3 * link_timeout;
@@ -50,10 +51,10 @@ public:
 
   certificate_validity own_certificate() override {
     std::lock_guard guard{mutex_};
-    if (!settings_.limits || !settings_.limits->channels)
+    if (!settings_.limits || !settings_.limits->layers)
       return {};
-    auto [begin, end] = settings_.limits->channels->own_validity();
-    return {begin, end, settings_.limits->channels->reload_problem()};
+    auto [begin, end] = settings_.limits->layers->own_validity();
+    return {begin, end, settings_.limits->layers->reload_problem()};
   }
 
 private:
@@ -96,13 +97,12 @@ failure_or<endpoint> middleman_transport_impl::open(caf::actor_system& system, n
   if (at->host != own.host)
     network_log()->info("the host name {} is resolved to {}{}", own.host, at->host,
                         is_loopback(at->host) ? ", which other machines cannot reach" : "");
-  auto secured =
-    make_channel_factory(context.security, {channel_purpose::nodes, context.self.id, context.cluster_id, *at});
+  auto secured = make_layer_factory(context.security, {layer_purpose::nodes, context.self.id, context.cluster_id, *at});
   if (!secured.ok())
     return secured.error();
   auto node_gateway = spawn_gateway(system, context);
   auto limits = limits_of(context, node_gateway.id());
-  limits.channels = secured->channels;
+  limits.layers = secured->layers;
   auto port =
     open_port::open(system, *at, caf::actor_cast<caf::strong_actor_ptr>(node_gateway), gateway_interface(), limits);
   if (!port.ok()) {

@@ -153,7 +153,7 @@ failure_or<std::string> read_credentials_file(const std::string& file) {
 
 /// A certificate keeps its name, and thus its sessions (`owner_number`), when a cluster gets its first credentials
 /// file.
-std::string unlisted_name_of(const channel_peer& peer, bool is_name_taken) {
+std::string unlisted_name_of(const layer_peer& peer, bool is_name_taken) {
   if (!peer.authenticated)
     return "*anonymous";
   if (peer.fingerprint.empty())
@@ -214,7 +214,7 @@ struct access_control::credential_table {
     return found != by_name.end() ? &found->second : nullptr;
   }
 
-  [[nodiscard]] const credential* of(const channel_peer& peer) const {
+  [[nodiscard]] const credential* of(const layer_peer& peer) const {
     if (!peer.authenticated || peer.fingerprint.empty())
       return nullptr;
     if (auto found = by_certificate.find(peer.fingerprint); found != by_certificate.end())

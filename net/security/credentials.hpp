@@ -12,7 +12,7 @@
 
 #include "actors/common/audit.hpp"
 #include "kommander/config.hpp"
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 #include "net/security/timed_reader.hpp"
 
 namespace kommander::net {
@@ -43,7 +43,7 @@ std::string proof_of_token(std::string_view token);
 /// Everything that a caller has presented. Contains no secrets.
 struct presented_credentials {
   std::string address;
-  channel_peer peer = {}; ///< Handshake result. Not `authenticated`: neither certificate nor secret.
+  layer_peer peer = {};   ///< Handshake result. Not `authenticated`: neither certificate nor secret.
   std::string token = {}; ///< `proof_of_token` of its token. Empty: none.
 };
 

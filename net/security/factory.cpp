@@ -9,28 +9,27 @@ namespace kommander::net {
 
 namespace {
 
-class secret_factory final : public channel_factory {
+class secret_factory final : public layer_factory {
 public:
-  secret_factory(secret_settings settings, const endpoint& where, channel_factory_ptr outer)
+  secret_factory(secret_settings settings, const endpoint& where, layer_factory_ptr outer)
     : settings_{std::make_shared<const secret_settings>(std::move(settings))},
       where_{to_string(where)},
       outer_{std::move(outer)} {
     // nop
   }
 
-  [[nodiscard]] channel_ptr make(channel_side side, raft_id expected, const std::string& host) const override {
+  [[nodiscard]] layer_ptr make(layer_side side, raft_id expected, const std::string& host) const override {
     secret_connection connection;
     connection.side = side;
     connection.expected = expected;
-    connection.address = side == channel_side::dialing ? host : where_;
+    connection.address = side == layer_side::dialing ? host : where_;
     if (!outer_)
-      return make_secret_channel(settings_, std::move(connection));
-    return make_layered_channel(
-      outer_->make(side, expected, host),
-      [settings = settings_, inner = std::move(connection)](const std::string& binding) mutable {
-        inner.binding = binding;
-        return make_secret_channel(settings, std::move(inner));
-      });
+      return make_secret_layer(settings_, std::move(connection));
+    return make_nested_layer(outer_->make(side, expected, host),
+                             [settings = settings_, inner = std::move(connection)](const std::string& binding) mutable {
+                               inner.binding = binding;
+                               return make_secret_layer(settings, std::move(inner));
+                             });
   }
 
   [[nodiscard]] std::string describe() const override {
@@ -38,7 +37,7 @@ public:
   }
 
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_validity() const override {
-    return outer_ ? outer_->own_validity() : channel_factory::own_validity();
+    return outer_ ? outer_->own_validity() : layer_factory::own_validity();
   }
 
   [[nodiscard]] std::string reload_problem() const override {
@@ -48,42 +47,42 @@ public:
 private:
   secret_settings_ptr settings_;
   std::string where_;
-  channel_factory_ptr outer_;
+  layer_factory_ptr outer_;
 };
 
 /// Adds the shared secret, nested inside the existing layer if there is one.
-failure_or<done> add_secret(const security_config& config, const channel_endpoint& site, protection& out) {
-  auto is_client_port = site.purpose == channel_purpose::clients && site.listens;
+failure_or<done> add_secret(const security_config& config, const layer_endpoint& site, protection& out) {
+  auto is_client_port = site.purpose == layer_purpose::clients && site.listens;
   auto secrets = is_client_port ? load_client_secrets(config) : load_secrets(config);
   if (!secrets)
     return secrets.error();
   secret_settings settings{site.purpose, site.self, site.cluster, secrets->first, secrets->accepted};
-  out.channels = std::make_shared<secret_factory>(std::move(settings), site.where, std::move(out.channels));
+  out.layers = std::make_shared<secret_factory>(std::move(settings), site.where, std::move(out.layers));
   out.warnings.insert(out.warnings.end(), secrets->warnings.begin(), secrets->warnings.end());
   return done{};
 }
 
-bool needs_tls(const security_config& config, const channel_endpoint& site) {
+bool needs_tls(const security_config& config, const layer_endpoint& site) {
   auto is_remote = !is_loopback(site.where.host);
   return config.mode == auth_mode::mutual_tls
          || config.require_tls.value_or(config.mode != auth_mode::disabled && is_remote);
 }
 
-failure_or<done> add_tls(const security_config& config, const channel_endpoint& site, protection& out) {
+failure_or<done> add_tls(const security_config& config, const layer_endpoint& site, protection& out) {
   auto mutual = config.mode == auth_mode::mutual_tls;
   auto named = mutual && site.listens ? site.self : raft_id{}; // in all other cases, no peer checks the id
-  auto created = tls_factory::load(config, mutual, site.purpose == channel_purpose::clients, named);
+  auto created = tls_factory::load(config, mutual, site.purpose == layer_purpose::clients, named);
   if (!created)
     return created.error();
   if (auto warning = (*created)->warning(); !warning.empty())
     out.warnings.push_back(std::move(warning));
-  out.channels = *created;
+  out.layers = *created;
   return done{};
 }
 
 } // namespace
 
-failure_or<protection> make_channel_factory(const security_config& config, const channel_endpoint& site) {
+failure_or<protection> make_layer_factory(const security_config& config, const layer_endpoint& site) {
   auto is_exposed = site.listens && config.mode == auth_mode::disabled && !is_loopback(site.where.host);
   if (is_exposed && !config.allow_unauthenticated_cluster)
     return invalid_argument(
@@ -101,7 +100,7 @@ failure_or<protection> make_channel_factory(const security_config& config, const
   if (config.mode == auth_mode::shared_secret)
     if (auto good = add_secret(config, site, out); !good)
       return good.error();
-  out.description = out.channels ? out.channels->describe() : "no authentication or encryption";
+  out.description = out.layers ? out.layers->describe() : "no authentication or encryption";
   if (is_exposed)
     out.warnings.emplace_back("any process that reaches " + to_string(site.where)
                               + " can act as a node of the cluster: allow_unauthenticated_cluster is set");

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "kommander/config.hpp"
-#include "net/security/secret_channel.hpp"
+#include "net/security/secret_layer.hpp"
 
 namespace kommander::net {
 
-/// Where channels are used: on a listening port, or by a dialing client.
-struct channel_endpoint {
-  channel_purpose purpose = channel_purpose::nodes;
+/// Where layers are used: on a listening port, or by a dialing client.
+struct layer_endpoint {
+  layer_purpose purpose = layer_purpose::nodes;
   raft_id self; ///< 0 for a client.
   std::string cluster;
   endpoint where;      ///< The port's local address, or the address that a client dials.
@@ -19,14 +19,14 @@ struct channel_endpoint {
 };
 
 struct protection {
-  channel_factory_ptr channels;      ///< Null: no protection.
+  layer_factory_ptr layers;          ///< Null: no protection.
   std::string description;           ///< One line for the log.
   std::vector<std::string> warnings; ///< For the administrator, one sentence each.
 };
 
 /// An error names the wrong setting or file, and the remedy. Listening beyond loopback without authentication is an
 /// error, unless the settings allow it explicitly.
-failure_or<protection> make_channel_factory(const security_config& config, const channel_endpoint& site);
+failure_or<protection> make_layer_factory(const security_config& config, const layer_endpoint& site);
 
 /// Logs the protection of a port, and its warnings.
 void log_protection(const protection& chosen, const std::string& port);

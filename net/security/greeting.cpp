@@ -59,8 +59,8 @@ std::optional<greeting> decode_greeting(std::string_view body) {
   auto length = read_big_endian(consume_bytes(body, 1));
   if (side > 1 || purpose < 1 || purpose > 2 || length != body.size())
     return std::nullopt;
-  out.side = static_cast<channel_side>(side);
-  out.purpose = static_cast<channel_purpose>(purpose);
+  out.side = static_cast<layer_side>(side);
+  out.purpose = static_cast<layer_purpose>(purpose);
   out.address = body;
   return out;
 }

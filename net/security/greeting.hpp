@@ -1,4 +1,4 @@
-/// The first message that each side of a shared-secret channel sends.
+/// The first message that each side of a shared-secret layer sends.
 #pragma once
 
 #include <optional>
@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "kommander/types.hpp"
-#include "net/security/channel.hpp"
 #include "net/security/keys.hpp"
-#include "net/security/secret_channel.hpp"
+#include "net/security/secret_layer.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::net {
 
@@ -17,9 +17,9 @@ inline constexpr std::size_t greeting_head_bytes = greeting_magic.size() + 2; //
 inline constexpr std::size_t cluster_hash_bytes = 8;
 
 struct greeting {
-  std::uint8_t version = secret_channel_version;
-  channel_side side = channel_side::dialing;
-  channel_purpose purpose = channel_purpose::nodes;
+  std::uint8_t version = secret_layer_version;
+  layer_side side = layer_side::dialing;
+  layer_purpose purpose = layer_purpose::nodes;
   std::string cluster_hash; ///< Truncated hash of the cluster id, to detect a wrong cluster.
   raft_id from;
   raft_id to;

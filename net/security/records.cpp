@@ -8,7 +8,7 @@ record_writer::record_writer(const key_array& key) : hmac_{key} {
   // nop
 }
 
-failure_or<done> record_writer::write(std::string_view plain, channel_bytes& out) {
+failure_or<done> record_writer::write(std::string_view plain, layer_bytes& out) {
   auto records = (plain.size() + record_bytes_max - 1) / record_bytes_max;
   out.reserve(out.size() + plain.size() + records * (record_length_bytes + record_mac_bytes));
   while (!plain.empty()) {
@@ -30,7 +30,7 @@ record_reader::record_reader(const key_array& key) : hmac_{key} {
   // nop
 }
 
-failure_or<done> record_reader::read(std::string_view wire, channel_bytes& plain) {
+failure_or<done> record_reader::read(std::string_view wire, layer_bytes& plain) {
   for (;;) {
     // The length is checked before memory is allocated for it.
     if (partial_record_.size() < record_length_bytes && !partial_record_.empty()) {
@@ -62,7 +62,7 @@ failure_or<done> record_reader::read(std::string_view wire, channel_bytes& plain
   return done{};
 }
 
-failure_or<done> record_reader::verify_record(std::string_view record, channel_bytes& plain) {
+failure_or<done> record_reader::verify_record(std::string_view record, layer_bytes& plain) {
   auto covered = record.substr(0, record.size() - record_mac_bytes);
   auto number = big_endian(next_sequence_++, 8);
   key_array mac;

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "kommander/status.hpp"
-#include "net/security/channel.hpp"
 #include "net/security/keys.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::net {
 
@@ -24,7 +24,7 @@ public:
   explicit record_writer(const key_array& key);
 
   /// Appends records with the content `plain` to `out`.
-  failure_or<done> write(std::string_view plain, channel_bytes& out);
+  failure_or<done> write(std::string_view plain, layer_bytes& out);
 
 private:
   hmac_sha256 hmac_;
@@ -38,14 +38,14 @@ public:
   explicit record_reader(const key_array& key);
 
   /// Appends the content of complete and valid records to `plain`. After an error, the caller must stop.
-  failure_or<done> read(std::string_view wire, channel_bytes& plain);
+  failure_or<done> read(std::string_view wire, layer_bytes& plain);
 
 private:
-  failure_or<done> verify_record(std::string_view record, channel_bytes& plain);
+  failure_or<done> verify_record(std::string_view record, layer_bytes& plain);
 
   hmac_sha256 hmac_;
   std::uint64_t next_sequence_ = 0;
-  channel_bytes partial_record_; ///< A partially received record.
+  layer_bytes partial_record_; ///< A partially received record.
 };
 
 } // namespace kommander::net

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "net/log.hpp"
-#include "net/security/tls_channel.hpp"
+#include "net/security/tls_layer.hpp"
 
 namespace kommander::net {
 
@@ -72,7 +72,7 @@ failure_or<std::shared_ptr<const tls_factory>> tls_factory::initialize(std::shar
   return factory;
 }
 
-channel_ptr tls_factory::make(channel_side side, raft_id expected, const std::string& host) const {
+layer_ptr tls_factory::make(layer_side side, raft_id expected, const std::string& host) const {
   if (try_claim_file_poll()) {
     poll_files();
     // Reload the other ports too: the Raft port rarely gets a connection, yet findings describe its certificate.
@@ -81,7 +81,7 @@ channel_ptr tls_factory::make(channel_side side, raft_id expected, const std::st
           && other->settings_.certificate_file == settings_.certificate_file && other->try_claim_file_poll())
         other->poll_files();
   }
-  return std::make_unique<tls_channel>(current(), side, expected, host);
+  return std::make_unique<tls_layer>(current(), side, expected, host);
 }
 
 std::string tls_factory::describe() const {

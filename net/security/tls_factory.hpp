@@ -1,10 +1,10 @@
-/// Creates TLS channels with certificates from files, and reloads changed files.
+/// Creates TLS layers with certificates from files, and reloads changed files.
 #pragma once
 
 #include <chrono>
 #include <mutex>
 
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 #include "net/security/timed_reader.hpp"
 #include "net/security/tls_context.hpp"
 
@@ -13,7 +13,7 @@ namespace kommander::net {
 /// Minimum time between two checks for changed files.
 inline constexpr std::chrono::seconds tls_reload_interval{30};
 
-class tls_factory final : public channel_factory {
+class tls_factory final : public layer_factory {
 public:
   /// Loads the files. An error names the wrong setting or file.
   ///
@@ -28,8 +28,8 @@ public:
   /// present a node or client certificate, but do not have to.
   static failure_or<std::shared_ptr<const tls_factory>> load_for_http(const security_config& settings);
 
-  /// Creates a channel. Reloads changed files first, if `reload_interval` has passed since the last check.
-  [[nodiscard]] channel_ptr make(channel_side side, raft_id expected, const std::string& host) const override;
+  /// Creates a layer. Reloads changed files first, if `reload_interval` has passed since the last check.
+  [[nodiscard]] layer_ptr make(layer_side side, raft_id expected, const std::string& host) const override;
 
   [[nodiscard]] std::string describe() const override;
 
@@ -39,7 +39,7 @@ public:
 
   [[nodiscard]] std::string reload_problem() const override;
 
-  /// Reloads the files for new channels. A certificate that peers would reject is an error. After an error, the previous
+  /// Reloads the files for new layers. A certificate that peers would reject is an error. After an error, the previous
   /// certificates stay in use. Blocks to read the files. May be called by any thread.
   failure_or<done> reload() const;
 

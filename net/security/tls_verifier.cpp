@@ -21,7 +21,7 @@ failure_or<done> expect_host(const tls_rules& rules, X509_VERIFY_PARAM& paramete
   return done{};
 }
 
-tls_verifier::tls_verifier(const tls_rules& rules, channel_side side, raft_id expected)
+tls_verifier::tls_verifier(const tls_rules& rules, layer_side side, raft_id expected)
   : rules_{rules},
     side_{side},
     expected_{expected} {
@@ -52,7 +52,7 @@ bool tls_verifier::check(X509_STORE_CTX& presented) {
   if (certificate == nullptr)
     return reject("the peer has no certificate");
   auto name = read_name(*certificate);
-  if (rules_.insecure && side_ == channel_side::dialing) {
+  if (rules_.insecure && side_ == layer_side::dialing) {
     peer_.name = name ? name->subject : "";
     return true; // without authentication
   }
@@ -89,7 +89,7 @@ bool tls_verifier::check_pin(const X509& certificate) {
 }
 
 bool tls_verifier::check_name(const certificate_name& name) {
-  if (side_ == channel_side::dialing)
+  if (side_ == layer_side::dialing)
     return check_server(name);
   if (name.client && !rules_.admit_clients)
     return reject("the certificate of \"" + name.subject + "\" belongs to a client, but only nodes may connect here");

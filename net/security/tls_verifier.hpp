@@ -5,7 +5,7 @@
 #include <string>
 
 #include "net/security/certificate.hpp"
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::net {
 
@@ -25,13 +25,13 @@ failure_or<done> expect_host(const tls_rules& rules, X509_VERIFY_PARAM& paramete
 class tls_verifier {
 public:
   /// `rules` must outlive this object.
-  tls_verifier(const tls_rules& rules, channel_side side, raft_id expected);
+  tls_verifier(const tls_rules& rules, layer_side side, raft_id expected);
 
   /// Replaces OpenSSL's own verification, including the host name check.
   bool verify(X509_STORE_CTX& presented) noexcept;
 
   /// Returns the peer's identity; empty until `verify` has accepted it.
-  [[nodiscard]] const channel_peer& peer() const noexcept {
+  [[nodiscard]] const layer_peer& peer() const noexcept {
     return peer_;
   }
 
@@ -49,9 +49,9 @@ private:
   bool check_server(const certificate_name& name);
 
   const tls_rules& rules_;
-  channel_side side_;
+  layer_side side_;
   raft_id expected_;
-  channel_peer peer_;
+  layer_peer peer_;
   std::string rejection_;
 };
 

@@ -38,8 +38,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    LINK Boost::headers nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp
-                   net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp
-                   net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
+                   net/security/tls_context.cpp net/security/tls_layer.cpp net/security/tls_factory.cpp
+                   net/security/secret_layer.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
                    net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/config_text.cpp actors/common/node_name_cache.cpp
                    actors/common/text_encoding.cpp actors/common/log.cpp
                    tests/support/certificates.cpp ${encoding}

@@ -76,11 +76,11 @@ struct inspection_reader {
                                .is_unique = index.is_unique,
                                .duplicates = count_of(found.rows, row_kind::duplicate, index)});
     }
-    auto audited = counters.backlog_of(context.partition);
-    if (audited)
-      found.due_timers = audited->due_timers;
-    if (audited && request.with_names)
-      for (const auto& [group, oldest] : audited->oldest_waits)
+    auto scanned = counters.backlog_of(context.partition);
+    if (scanned)
+      found.due_timers = scanned->due_timers;
+    if (scanned && request.with_names)
+      for (const auto& [group, oldest] : scanned->oldest_waits)
         (group.first == row_kind::ask ? found.oldest_asks : found.oldest_promises).emplace(group.second, oldest);
     return encode(found);
   }

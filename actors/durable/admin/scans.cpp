@@ -108,7 +108,7 @@ actor_counts count_scan::counts() const {
     all.is_backup_inconsistent = all.is_backup_inconsistent || each.is_backup_inconsistent;
   }
   for (auto& [type, each] : counts_by_type(sum, {types_.begin(), types_.end()})) {
-    // These are from the last audit, so they may lag behind the counts.
+    // These are from the last backlog scan, so they may lag behind the counts.
     each.due_timers = std::min(due_timers[type], each.timers);
     if (each.asks > 0)
       each.oldest_ask = find_oldest(type, &count_response::oldest_asks);

@@ -174,7 +174,7 @@ void wait_core::schedule(actor_map::iterator it) {
     return;
   if (state.waiters == 0) {
     ready_.erase({state.ready_at, actor});
-    join_session(it, 0);
+    join_subscriber(it, 0);
     actors_.erase(it);
   } else if (state.batch || state.is_changed || !state.due.empty() || !state.fresh.empty()) {
     ready_.emplace(state.ready_at, actor);
@@ -186,7 +186,8 @@ std::vector<batch_attempt> wait_core::take_attempts(time_point now) {
     auto id = deadlines_.begin()->second;
     const auto& late = waiters_.at(id);
     const auto& state = actors_.at(late.actor);
-    auto cause = state.last_error.empty() && state.token != 0 ? sessions_.at(state.token).last_error : state.last_error;
+    auto cause =
+      state.last_error.empty() && state.token != 0 ? subscribers_.at(state.token).last_error : state.last_error;
     finish(id, late.timeout_error(cause));
   }
   if (window_end_ <= now)
@@ -280,7 +281,7 @@ void wait_core::on_handled(actor_map::iterator it, std::vector<actor_response> r
   auto token = last.code == status::success ? decode<std::uint64_t>(last.payload) : failure_in(last);
   responses.pop_back();
   if (token)
-    join_session(it, *token);
+    join_subscriber(it, *token);
   state.batch.reset();
   state.failures = 0;
   state.last_error.clear();
@@ -305,18 +306,18 @@ void wait_core::on_handled(actor_map::iterator it, std::vector<actor_response> r
     }
 }
 
-// -- sessions ---------------------------------------------------------------------------------------------------------
+// -- subscribers ------------------------------------------------------------------------------------------------------
 
-/// A `token` of 0 only leaves the actor's session.
-void wait_core::join_session(actor_map::iterator it, std::uint64_t token) {
+/// A `token` of 0 only removes the actor from its subscriber.
+void wait_core::join_subscriber(actor_map::iterator it, std::uint64_t token) {
   auto& [actor, state] = *it;
   if (auto old = std::exchange(state.token, token); old != 0 && old != token) {
-    sessions_.at(old).cancelled.insert(sessions_.at(old).actors.extract(actor));
-    state.is_changed = true; // the parked reads may have missed a change between the two sessions
+    subscribers_.at(old).cancelled.insert(subscribers_.at(old).actors.extract(actor));
+    state.is_changed = true; // the parked reads may have missed a change between the two tokens
   }
   if (token == 0)
     return;
-  auto [joined, is_new] = sessions_.try_emplace(token);
+  auto [joined, is_new] = subscribers_.try_emplace(token);
   joined->second.key_hash = hash_of(actor);
   joined->second.actors.insert(actor);
   joined->second.cancelled.erase(actor);
@@ -328,7 +329,7 @@ std::vector<poll_attempt> wait_core::take_polls(time_point now) {
   std::vector<poll_attempt> polls;
   while (!polls_.empty() && polls_.begin()->first <= now) {
     auto token = polls_.extract(polls_.begin()).value().second;
-    const auto& own = sessions_.at(token);
+    const auto& own = subscribers_.at(token);
     polls.push_back({own.key_hash, {options_.id, token, own.received}});
     std::copy_n(own.cancelled.begin(), std::min(own.cancelled.size(), poll_actors_max),
                 std::back_inserter(polls.back().content.cancelled));
@@ -344,7 +345,7 @@ void wait_core::on_change(const durable_id& actor) {
 }
 
 void wait_core::on_poll_response(const change_poll& sent, const failure_or<bytes>& reply, time_point now) {
-  auto& own = sessions_.at(sent.token);
+  auto& own = subscribers_.at(sent.token);
   auto list = reply ? decode<change_list>(*reply) : reply.error();
   own.last_error = list ? "" : list.error().message;
   if (list) {
@@ -372,7 +373,7 @@ void wait_core::on_poll_response(const change_poll& sent, const failure_or<bytes
     }
     on_change(actor);
   }
-  sessions_.erase(sent.token);
+  subscribers_.erase(sent.token);
 }
 
 } // namespace kommander::durable

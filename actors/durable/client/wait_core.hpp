@@ -71,13 +71,13 @@ private:
     detail::client_schema_ptr schema;
     std::vector<std::vector<std::uint64_t>> readers; ///< For each read in `batch`.
     bool is_in_flight = false;
-    std::uint64_t token = 0; ///< Of its session, or 0.
+    std::uint64_t token = 0; ///< Of its subscriber, or 0.
     unsigned failures = 0;
     std::string last_error;
     time_point ready_at{}; ///< Key in `ready_`, if it is there.
   };
 
-  struct session {
+  struct subscriber {
     std::uint32_t key_hash = 0;
     std::set<durable_id> actors, cancelled;
     std::uint64_t received = 0;
@@ -94,7 +94,7 @@ private:
   std::optional<failure> check_capacity(const waiter& next, time_point now);
   void seal(const durable_id& actor, watched_actor& state);
   void on_handled(actor_map::iterator it, std::vector<actor_response> responses);
-  void join_session(actor_map::iterator it, std::uint64_t token);
+  void join_subscriber(actor_map::iterator it, std::uint64_t token);
   void on_change(const durable_id& actor);
   void finish(std::uint64_t id, failure_or<bytes> result);
   /// Must follow every change to an actor. Removes it if nothing waits for it.
@@ -103,7 +103,7 @@ private:
   batcher_options options_;
   std::map<std::uint64_t, waiter> waiters_;
   actor_map actors_;
-  std::map<std::uint64_t, session> sessions_; ///< By token.
+  std::map<std::uint64_t, subscriber> subscribers_; ///< By token.
   std::set<std::pair<time_point, durable_id>> ready_;
   std::set<std::pair<time_point, std::uint64_t>> deadlines_, polls_;
   std::map<std::string, usage> usage_; ///< By caller.

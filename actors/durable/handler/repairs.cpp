@@ -48,7 +48,7 @@ std::optional<actor_response> actor_batch::find_pause() const {
                                                  "repairs; an operator resumes it with kommanderctl backup resume"}};
 }
 
-/// The deadline never triggers anything. It puts the row into an index from which the audit reads it.
+/// The deadline never triggers anything. It puts the row into an index from which the backlog scan reads it.
 void actor_batch::suspend(const incident& cause) {
   auto name = rows_.name(row_kind::suspension);
   if (auto earlier = rows_.load<incident>(name); !earlier || (earlier->handler.empty() && !cause.handler.empty())) {

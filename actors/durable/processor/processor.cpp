@@ -161,7 +161,7 @@ void processor::finish_startup() {
 void processor::poll_due_rows() {
   if (io_.context->app->supervision->paused_backup_time()) { // idempotency keys must not expire either
     io_.wake_at(io_.now() + pause_check_interval);
-    return scanner_.poll_audit();
+    return scanner_.poll_backlog_scan();
   }
   if (auto latest = io_.context->app->supervision->suspended_types();
       std::exchange(suspended_types_, latest) != latest) {
@@ -182,7 +182,7 @@ void processor::poll_due_rows() {
   if (expiry_load == 0)
     scanner_.poll(due_queue::expiry);
   salvaged_asks_.poll();
-  scanner_.poll_audit();
+  scanner_.poll_backlog_scan();
 }
 
 /// Effects leave half of a type's queue to its timers.

@@ -308,7 +308,7 @@ void processor::complete(finished_run& run) {
       reject(input, *run.verdict);
       release(actor, input);
     }
-    if (!run.inputs.empty()) // leaves its due rows to the next audit, rather than retrying them at once
+    if (!run.inputs.empty()) // leaves its due rows to the next backlog scan, rather than retrying them at once
       for (auto each : due_queues)
         skipped_.erase({*actor.id, each});
     return;

@@ -4,8 +4,8 @@ namespace kommander::durable {
 
 namespace {
 
-/// How long a session outlives its last poll.
-constexpr millis session_ttl{10'000};
+/// How long a subscriber outlives its last poll.
+constexpr millis subscriber_ttl{10'000};
 
 /// Without `enable_check_quorum`, only a read barrier tells an isolated leader that it may be missing changes.
 constexpr millis leader_check_interval{60'000};
@@ -25,8 +25,8 @@ subscriptions::~subscriptions() {
 }
 
 actor_response subscriptions::subscribe(const request_batch& batch, std::uint64_t stamp) {
-  auto found = sessions_.find(batch.client_id);
-  auto is_new = found == sessions_.end();
+  auto found = subscribers_.find(batch.client_id);
+  auto is_new = found == subscribers_.end();
   if (!is_new && found->second.actors.contains(batch.actor))
     return {status::success, encode(found->second.token)};
   const auto& caller = is_new ? batch.subscription->caller : found->second.caller;
@@ -35,21 +35,22 @@ actor_response subscriptions::subscribe(const request_batch& batch, std::uint64_
   auto exceeds = [&](std::size_t total, std::size_t share, std::size_t limit) { // the last eighth is for the nodes
     return total > (caller.empty() ? limit : limit - limit / 8) || share > limit / 2;
   };
-  if ((is_new && exceeds(sessions_.size() + 1, own.sessions + 1, sessions_max))
+  if ((is_new && exceeds(subscribers_.size() + 1, own.subscribers + 1, subscribers_max))
       || exceeds(size_ + size, own.size + size, bytes_max))
     return {
       status::proposal_queue_full,
       bytes{
-        "partition " + to_string(io_.context->partition) + " has " + std::to_string(sessions_.size())
+        "partition " + to_string(io_.context->partition) + " has " + std::to_string(subscribers_.size())
         + " waiting clients with " + std::to_string(size_) + " bytes, but the limits are "
-        + std::to_string(sessions_max) + " and " + std::to_string(bytes_max)
+        + std::to_string(subscribers_max) + " and " + std::to_string(bytes_max)
         + ", of which one credential gets 1/2 and all 7/8: share a client, end some waits, or split the partition"}};
   if (is_new) {
     auto now = check_at_ = io_.context->steady();
-    if (sessions_.empty())
+    if (subscribers_.empty())
       barrier_at_ = now + leader_check_interval;
-    found = sessions_.emplace(batch.client_id, session{io_.context->random() | 1, caller, now + session_ttl}).first;
-    ++usage_[caller].sessions;
+    found =
+      subscribers_.emplace(batch.client_id, subscriber{io_.context->random() | 1, caller, now + subscriber_ttl}).first;
+    ++usage_[caller].subscribers;
   }
   found->second.actors.insert(batch.actor);
   topics_.try_emplace(batch.actor, topic{stamp}).first->second.clients.insert(batch.client_id);
@@ -67,7 +68,7 @@ void subscriptions::observe(const durable_id& actor, std::uint64_t stamp) {
 
 /// The only way in which a subscription ends. A late cancellation therefore costs a read, but never a wakeup.
 void subscriptions::notify(std::uint64_t client, const durable_id& actor) {
-  auto& to = sessions_.at(client);
+  auto& to = subscribers_.at(client);
   auto subscribed = to.actors.extract(actor);
   if (!subscribed)
     return;
@@ -78,7 +79,7 @@ void subscriptions::notify(std::uint64_t client, const durable_id& actor) {
   check_at_ = {};
 }
 
-void subscriptions::acknowledge(session& of, std::uint64_t count) {
+void subscriptions::acknowledge(subscriber& of, std::uint64_t count) {
   for (; of.acknowledged < count && !of.changed.empty(); ++of.acknowledged, of.changed.pop_front()) {
     usage_.at(of.caller).size -= subscription_bytes(of.changed.front());
     size_ -= subscription_bytes(of.changed.front());
@@ -86,8 +87,8 @@ void subscriptions::acknowledge(session& of, std::uint64_t count) {
 }
 
 void subscriptions::on_poll(task_id task, const change_poll& poll) {
-  auto found = sessions_.find(poll.client_id);
-  if (found == sessions_.end() || found->second.token != poll.token) {
+  auto found = subscribers_.find(poll.client_id);
+  if (found == subscribers_.end() || found->second.token != poll.token) {
     io_.output.responses.emplace_back(task, encode(change_list{.is_lost = true}));
     return;
   }
@@ -102,7 +103,7 @@ void subscriptions::on_poll(task_id task, const change_poll& poll) {
   check_at_ = {};
 }
 
-void subscriptions::respond(session& to) {
+void subscriptions::respond(subscriber& to) {
   change_list list;
   for (std::size_t size = 0; list.actors.size() < to.changed.size() && size < change_list_bytes_max;) {
     const auto& next = list.actors.emplace_back(to.changed[list.actors.size()]);
@@ -110,33 +111,33 @@ void subscriptions::respond(session& to) {
   }
   list.received = to.acknowledged + list.actors.size();
   io_.output.responses.emplace_back(std::exchange(to.poll, 0), encode(list));
-  to.due = io_.context->steady() + session_ttl;
+  to.due = io_.context->steady() + subscriber_ttl;
 }
 
 void subscriptions::close(std::uint64_t client) {
-  auto& ended = sessions_.at(client);
+  auto& ended = subscribers_.at(client);
   if (ended.poll != 0)
     io_.output.responses.emplace_back(ended.poll, encode(change_list{.is_lost = true}));
   while (!ended.actors.empty())
     notify(client, durable_id{*ended.actors.begin()});
   acknowledge(ended, UINT64_MAX);
-  if (--usage_.at(ended.caller).sessions == 0)
+  if (--usage_.at(ended.caller).subscribers == 0)
     usage_.erase(ended.caller);
-  sessions_.erase(client);
+  subscribers_.erase(client);
 }
 
 void subscriptions::reset() {
-  while (!sessions_.empty())
-    close(sessions_.begin()->first);
+  while (!subscribers_.empty())
+    close(subscribers_.begin()->first);
 }
 
 void subscriptions::flush() {
-  if (sessions_.empty())
+  if (subscribers_.empty())
     return;
   auto now = io_.context->steady();
   if (check_at_ <= now) {
-    auto earliest = now + session_ttl;
-    for (auto next = sessions_.begin(); next != sessions_.end();) {
+    auto earliest = now + subscriber_ttl;
+    for (auto next = subscribers_.begin(); next != subscribers_.end();) {
       auto& [client, each] = *next++;
       if (each.poll != 0 && (each.due <= now || !each.changed.empty()))
         respond(each);

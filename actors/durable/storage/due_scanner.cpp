@@ -8,12 +8,12 @@ namespace kommander::durable {
 
 namespace {
 
-/// An idle partition needs audits too, because its clock may jump.
-constexpr millis audit_interval_min{1000}, audit_interval_max{60'000};
+/// An idle partition needs backlog scans too, because its clock may jump.
+constexpr millis backlog_scan_interval_min{1000}, backlog_scan_interval_max{60'000};
 
-/// An audit reads this many pages per queue at most, and each one postpones the next audit.
-constexpr int audit_pages_max = 256;
-constexpr millis audit_delay_per_page{25}, audit_recent_window{60'000};
+/// A backlog scan reads this many pages per queue at most, and each one postpones the next backlog scan.
+constexpr int backlog_scan_pages_max = 256;
+constexpr millis backlog_scan_delay_per_page{25}, backlog_scan_recent_window{60'000};
 
 constexpr std::size_t named_suspensions_max = 8;
 
@@ -48,9 +48,9 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
       return {stored.name, stored.value};
     auto outbox = rows.name(row_kind::outbox);
     if (auto next = staged.lower_bound(outbox); next != staged.end() && next->first.starts_with(outbox))
-      return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_min};
+      return {stored.name, stored.value, false, time_of(context.now()) + backlog_scan_interval_min};
     if (has(row_kind::outbox))
-      return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_max};
+      return {stored.name, stored.value, false, time_of(context.now()) + backlog_scan_interval_max};
     return {stored.name};
   });
 }
@@ -66,9 +66,9 @@ std::optional<millis> find_key_extension(const host_context& context, const dura
   return context.with_rows(actor, [&](const actor_rows& rows) -> std::optional<millis> {
     // In this order, because the promise may be settled between the two reads.
     if (rows.get(rows.promise_row_name(ticket->number)))
-      return now + std::max(context.app->key_retention, audit_interval_max);
+      return now + std::max(context.app->key_retention, backlog_scan_interval_max);
     if (auto result = rows.get(rows.result_row_name(ticket->number)))
-      return std::max(now, result->deadline.value_or(now)) + audit_interval_min;
+      return std::max(now, result->deadline.value_or(now)) + backlog_scan_interval_min;
     return std::nullopt;
   });
 }
@@ -133,7 +133,7 @@ void classify(const host_context& context, due_queue queue, row& stored, const c
   }
 }
 
-struct audit_result {
+struct backlog_scan_result {
   backlog found;
   std::array<std::optional<time_span>, due_queues.size()> heads; ///< The earliest deadline in each queue.
   int pages = 0;
@@ -183,7 +183,7 @@ open_wait describe_wait(const row_name& parts, const row& stored) {
 std::optional<open_wait> find_oldest_wait(const host_context& context, row_kind kind, const std::string& type) {
   time_span end = wait_index_key(kind, type, millis{hlc_timestamp::milliseconds_max});
   std::optional<row_storage::deadline_cursor> next{{wait_index_key(kind, type, {})}};
-  for (int i = 0; i < audit_pages_max && next && next->deadline < end; ++i) {
+  for (int i = 0; i < backlog_scan_pages_max && next && next->deadline < end; ++i) {
     auto page = read_page(context, due_queue::waits, *next, next->deadline + millis{1}); // only the very next rows
     std::ranges::sort(page.rows, {}, [](const row& each) { return message_number(each.name); });
     for (const auto& each : page.rows)
@@ -206,12 +206,12 @@ void find_oldest_waits(const host_context& context, backlog& to) {
   }
 }
 
-audit_result audit(const host_context& context) {
-  audit_result result;
+backlog_scan_result backlog_scan(const host_context& context) {
+  backlog_scan_result result;
   auto now = result.found.time = time_of(context.now());
   find_oldest_waits(context, result.found);
   row_storage::deadline_page suspended{{}, row_storage::deadline_cursor{}};
-  for (int i = 0; i < audit_pages_max && suspended.rows.empty() && suspended.next; ++i)
+  for (int i = 0; i < backlog_scan_pages_max && suspended.rows.empty() && suspended.next; ++i)
     suspended = read_page(context, due_queue::suspensions, *suspended.next, steady_time_max);
   for (const auto& each : suspended.rows)
     if (auto cause = decode<incident>(each.value); cause && result.found.suspended.size() < named_suspensions_max)
@@ -221,11 +221,12 @@ audit_result audit(const host_context& context) {
       continue;
     auto& head = result.heads[static_cast<std::size_t>(queue)];
     time_span end = queue == due_queue::effects ? steady_time_max : now; // an effect also ages during its backoff
-    auto last_page = result.pages + (queue < due_queue::inbox ? audit_pages_max : 1);
+    auto last_page = result.pages + (queue < due_queue::inbox ? backlog_scan_pages_max : 1);
     row_storage::deadline_page page{{}, row_storage::deadline_cursor{}};
     while (page.next && page.next->deadline < end && result.pages < last_page) {
-      if (queue != due_queue::effects && last_page - result.pages == audit_pages_max / 2)
-        page.next = std::max(*page.next, {now - audit_recent_window}); // one huge backlog must not hide the newer ones
+      if (queue != due_queue::effects && last_page - result.pages == backlog_scan_pages_max / 2)
+        page.next =
+          std::max(*page.next, {now - backlog_scan_recent_window}); // one huge backlog must not hide the newer ones
       page = read_page(context, queue, *page.next, end);
       result.pages += page.rows.empty() ? 0 : 1;
       for (const auto& each : page.rows) {
@@ -274,7 +275,7 @@ void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) 
     successor = std::min(successor, next);
     if (!is_retry)
       state.reached = std::max(state.reached, std::min(next.deadline + time_span{1}, end));
-    audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+    backlog_scan_at_ = std::min(backlog_scan_at_, io_.now() + backlog_scan_interval_min);
     if (work) {
       work->is_retry = is_retry;
       on_due_(queue, *work);
@@ -282,23 +283,25 @@ void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) 
   });
 }
 
-void due_scanner::poll_audit() {
-  if (!io_.is_due(std::max(audit_at_, audit_not_before_)))
+void due_scanner::poll_backlog_scan() {
+  if (!io_.is_due(std::max(backlog_scan_at_, backlog_scan_not_before_)))
     return;
-  audit_at_ = audit_not_before_ = millis::max();
-  io_.submit(job_kind::internal, audit, [this](failure_or<audit_result>& result) {
+  backlog_scan_at_ = backlog_scan_not_before_ = millis::max();
+  io_.submit(job_kind::internal, backlog_scan, [this](failure_or<backlog_scan_result>& result) {
     auto pages = result ? result->pages : 1;
-    idle_audits_ = pages == 0 ? idle_audits_ + 1 : 0;
-    audit_not_before_ = io_.now() + audit_interval_min + pages * audit_delay_per_page;
-    audit_at_ =
-      std::min(audit_at_, io_.context->backoff_deadline(audit_interval_min, idle_audits_, audit_interval_max));
+    idle_backlog_scans_ = pages == 0 ? idle_backlog_scans_ + 1 : 0;
+    backlog_scan_not_before_ = io_.now() + backlog_scan_interval_min + pages * backlog_scan_delay_per_page;
+    backlog_scan_at_ =
+      std::min(backlog_scan_at_, io_.context->backoff_deadline(backlog_scan_interval_min, idle_backlog_scans_,
+                                                               backlog_scan_interval_max));
     if (!result)
       return;
     for (auto queue : due_queues) {
       auto index = static_cast<std::size_t>(queue);
       auto head = result->heads[index].value_or(never);
       // The removal of a row that has only just expired is probably still queued.
-      auto is_recent = queue >= due_queue::inbox && head < io_.now() && head > io_.now() - 5 * audit_interval_min;
+      auto is_recent =
+        queue >= due_queue::inbox && head < io_.now() && head > io_.now() - 5 * backlog_scan_interval_min;
       if (auto& state = queues_[index]; head >= state.reached)
         state.first.next = std::min(state.first.next, cursor{head});
       else if (!is_recent && !is_retrying(queue))
@@ -316,9 +319,9 @@ bool due_scanner::is_retrying(due_queue queue) const {
 
 void due_scanner::on_commit(const earliest_deadlines& added) {
   if (added.by_queue[static_cast<std::size_t>(due_queue::suspensions)])
-    audit_at_ = {};
+    backlog_scan_at_ = {};
   if (added.by_queue[static_cast<std::size_t>(due_queue::waits)])
-    audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+    backlog_scan_at_ = std::min(backlog_scan_at_, io_.now() + backlog_scan_interval_min);
   for (std::size_t i = 0; i < static_cast<std::size_t>(due_queue::waits); ++i)
     if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].first.next.deadline)
       queues_[i].first.next = {*added.by_queue[i]};

@@ -1,6 +1,6 @@
 /// Finds a partition's due rows. One cursor per `due_queue` follows the clock, and reports each row once.
 ///
-/// A periodic *audit* reads the rows that are still due. It measures the `backlog`, and starts a retry pass over them.
+/// A periodic *backlog scan* reads the rows that are still due. It measures the `backlog`, and starts a retry pass over them.
 /// That has a second cursor, so rows that stay due never delay new ones.
 #pragma once
 
@@ -25,7 +25,7 @@ public:
 
   /// Reads the queue's next page, if it is due. The pages of a retry pass start at least `retry_pause` apart.
   void poll(due_queue queue, millis retry_pause = {});
-  void poll_audit();
+  void poll_backlog_scan();
 
   void on_commit(const earliest_deadlines& added);
 
@@ -60,9 +60,9 @@ private:
   std::function<void(due_queue, due_work&)> on_due_;
   std::array<queue_state, due_queues.size()> queues_;
   std::shared_ptr<const backlog> backlog_ = std::make_shared<backlog>();
-  millis audit_at_ = {};
-  millis audit_not_before_ = {};
-  std::uint64_t idle_audits_ = 0;
+  millis backlog_scan_at_ = {};
+  millis backlog_scan_not_before_ = {};
+  std::uint64_t idle_backlog_scans_ = 0;
 };
 
 } // namespace kommander::durable

@@ -66,7 +66,7 @@ inline bool is_staging_row(std::string_view name) noexcept {
 }
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
-/// The last two are indexes for the audit, whose rows are never due.
+/// The last two are indexes for the backlog scan, whose rows are never due.
 enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry, suspensions, waits };
 
 inline constexpr std::array due_queues{due_queue::timers, due_queue::effects,     due_queue::messages, due_queue::inbox,

@@ -122,7 +122,7 @@ public:
     caf::anon_send(holder_, end_copy{});
     try {
       caf::anon_send(caf::actor_cast<copy_source>(node_.handle()), end_copy{partition_, number_});
-    } catch (const problem&) { // the node has stopped, which also ended the copy
+    } catch (const http_failure&) { // the node has stopped, which also ended the copy
     }
   }
 
@@ -140,7 +140,7 @@ public:
       cause.http = 410;
       cause.first_index = node_.ask(get_partition_status{partition_}).first.value();
     }
-    throw problem{std::move(cause)};
+    throw http_failure{std::move(cause)};
   }
 
   state_part read_state(std::uint64_t offset, std::chrono::milliseconds timeout, log_index at = {}) {
@@ -155,7 +155,7 @@ public:
         .copy(copy_log{partition_, number_, first, copy_chunk_bytes, waits, includes_uncommitted},
               waits ? timeout : copy_read_timeout)
         .entries;
-    } catch (const problem& cause) {
+    } catch (const http_failure& cause) {
       if (cause.code != status::proposal_timeout)
         throw;
       return {};
@@ -370,7 +370,7 @@ public:
     if (ended_ || (is_endless && timed_out))
       return std::nullopt;
     if (timed_out) // the client notices the truncated response
-      throw problem{504, status::proposal_timeout, "the partition has had no further entry for an hour"};
+      throw http_failure{504, status::proposal_timeout, "the partition has had no further entry for an hour"};
     auto entries = copy_->read_log(next_index_, wait_time(), includes_uncommitted_);
     is_caught_up_ = entries.empty();
     if (entries.empty())

@@ -248,7 +248,7 @@ void cluster_monitor::run() noexcept {
     std::string last_error;
     try {
       poll();
-    } catch (const problem& cause) {
+    } catch (const http_failure& cause) {
       last_error = cause.reason;
     } catch (const std::exception& e) {
       last_error = e.what();
@@ -304,7 +304,7 @@ std::shared_ptr<const std::string> cluster_monitor::latest(problem_details detai
   };
   changed_.wait_for(lock, 2 * console_poll_interval, is_fresh);
   if (!latest_json_.contains(details) || !last_error_.empty())
-    throw problem{503, status::restore_in_progress, last_error_};
+    throw http_failure{503, status::restore_in_progress, last_error_};
   return latest_json_.at(details);
 }
 

@@ -30,7 +30,7 @@ api_response show_console(const http_services&, const api_request& request) {
   for (const auto& [name, content] : embedded_files)
     if (name == requested)
       return {200, std::string{content}, media_type_of(name), {{"Content-Security-Policy", console_policy}}};
-  throw problem{404, status::not_found, "the console has no such file: open the path / of this node"};
+  throw http_failure{404, status::not_found, "the console has no such file: open the path / of this node"};
 }
 
 } // namespace kommander::net

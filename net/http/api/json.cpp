@@ -77,7 +77,7 @@ raft_id member_names::find(const std::string& name) const {
       return id;
     known += (known.empty() ? "" : ", ") + member_name;
   }
-  throw problem{404, status::member_not_found, quoted_name(name) + " is not a member; the members are " + known};
+  throw http_failure{404, status::member_not_found, quoted_name(name) + " is not a member; the members are " + known};
 }
 
 void sort_by_name(cluster_roster& roster) {

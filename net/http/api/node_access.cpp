@@ -16,7 +16,7 @@ node_access::node_access(caf::actor_system& system, const raft_actor& node)
 raft_actor node_access::handle() const {
   auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
   if (!node)
-    throw problem{503, status::stopping, "the node has stopped"};
+    throw http_failure{503, status::stopping, "the node has stopped"};
   return caf::actor_cast<raft_actor>(node);
 }
 

@@ -28,7 +28,7 @@ struct chunk_sender {
         return reply->write(*std::move(chunk), [*this] { continue_later(); });
       *next = nullptr; // release the copy before the client's next request
       return reply->end_stream();
-    } catch (const problem& cause) {
+    } catch (const http_failure& cause) {
       network_log()->warn("HTTP: a response is incomplete: {}", cause.reason);
     } catch (const std::exception& e) {
       network_log()->error("HTTP: a response is incomplete: {}", e.what());
@@ -55,7 +55,7 @@ void serve(const builtin_route& route, const std::string& fields, const http_ser
   reply->begin_stream(std::move(response));
   chunk_sender sender{services.pools.copy_chunks, reply, std::make_shared<decltype(found.next)>(std::move(found.next))};
   reply->write({}, [sender] { sender.continue_later(); });
-} catch (const problem& cause) {
+} catch (const http_failure& cause) {
   reply->send(problem_response(cause));
 }
 

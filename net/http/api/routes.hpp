@@ -31,7 +31,7 @@ private:
 
   struct cached_diagnosis {
     std::shared_ptr<const diagnosis> found;
-    std::optional<problem> failed;
+    std::optional<http_failure> failed;
     clock::time_point next_refresh{};
   };
 

@@ -54,7 +54,7 @@ api_response livez(const http_services& services, const api_request& request) {
       return {200, "ok\n", "text/plain"};
     if (problem_details_for(request.sender) == problem_details::redacted)
       reason = redacted_restart_reason;
-  } catch (const problem& cause) {
+  } catch (const http_failure& cause) {
     reason = cause.reason;
   }
   return {503, may_see_details(request) ? "[-] " + escaped(reason) + "\nfailed\n" : "failed\n", "text/plain"};
@@ -77,7 +77,7 @@ api_response readyz(const http_services& services, const api_request& request) t
   auto is_ready = found->is_ready() && !is_needed;
   auto lines = may_see_details(request) ? probe_lines(*found, is_needed, request.query.contains("verbose")) : "";
   return {is_ready ? 200 : 503, lines + (is_ready ? "ready\n" : "not ready\n"), "text/plain"};
-} catch (const problem& cause) {
+} catch (const http_failure& cause) {
   return {503, (may_see_details(request) ? "[-] " + escaped(cause.reason) + "\n" : "") + "not ready\n", "text/plain"};
 }
 
@@ -131,9 +131,9 @@ api_response show_partition(const http_services& services, const api_request& re
   auto map = services.node.ask(get_partition_map{});
   const auto* info = map.find(id);
   if (id && info == nullptr)
-    throw problem{404, status::unknown_partition,
-                  map.was_removed(id) ? "partition " + to_string(id) + " was removed"
-                                      : "there is no partition " + to_string(id)};
+    throw http_failure{404, status::unknown_partition,
+                     map.was_removed(id) ? "partition " + to_string(id) + " was removed"
+                                         : "there is no partition " + to_string(id)};
   sort_by_name(map.roster);
   member_names names{map.roster};
   std::vector<raft_id> hosts;
@@ -164,7 +164,8 @@ api_response show_operation(const http_services& services, const api_request& re
   operation_id id{parse_id(request.path.at(0))};
   auto map = services.node.ask(get_partition_map{});
   if (map.find(id) == nullptr)
-    throw problem{404, status::proposal_not_found, "there is no operation " + to_string(id) + ", or it ended long ago"};
+    throw http_failure{404, status::proposal_not_found,
+                     "there is no operation " + to_string(id) + ", or it ended long ago"};
   return json_response(json_of(*map.find(id)));
 }
 
@@ -330,13 +331,13 @@ std::shared_ptr<const diagnosis> probe_cache::recent_diagnosis(const node_access
   if (clock::now() >= cached.next_refresh) {
     try {
       cached = {std::make_shared<const diagnosis>(diagnose_for_probe(node, checks_stop)), std::nullopt};
-    } catch (const problem& cause) { // queued probes share a failure, too
+    } catch (const http_failure& cause) { // queued probes share a failure, too
       cached.failed = cause;
     }
     cached.next_refresh = clock::now() + probe_interval;
   }
   if (cached.failed)
-    throw problem{*cached.failed};
+    throw http_failure{*cached.failed};
   return cached.found;
 }
 

@@ -29,7 +29,7 @@ bool is_cross_origin(const http_request& request) {
   return !site.empty() && site != "same-origin" && site != "none";
 }
 
-std::optional<problem> check_origin(const http_request& request, const access_rules& rules) {
+std::optional<http_failure> check_origin(const http_request& request, const access_rules& rules) {
   // DNS rebinding: another site can point its name at this node's address, but its requests still carry that name.
   auto host = parse_host(header_of(request, "host"));
   auto matches = [&](const std::string& name) { return ::strcasecmp(name.c_str(), host.c_str()) == 0; };
@@ -98,7 +98,7 @@ void check_access(request_head& head, const http_route& route, const access_rule
   }
   if (rejected) {
     audit_rejection(rejected->reason);
-    throw problem{*std::move(rejected)};
+    throw http_failure{*std::move(rejected)};
   }
   // A probe must survive a revoked token. But its details would confirm a guessed token, so audit the attempt.
   if (!proof.token.empty() && !is_known)

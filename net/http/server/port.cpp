@@ -147,7 +147,7 @@ public:
   }
 
   /// Writes up to one slice and adds the callbacks of completed pieces to `sent`. False if the connection is broken.
-  bool write(tcp::socket& socket, channel* tls, std::vector<callback>& sent) {
+  bool write(tcp::socket& socket, security_layer* tls, std::vector<callback>& sent) {
     if (wire.empty() && !fill(tls))
       return false;
     error_code error;
@@ -156,7 +156,7 @@ public:
       progress = clock::now();
     wire.erase(wire.begin(), wire.begin() + static_cast<std::ptrdiff_t>(count));
     if (wire.empty()) {
-      wire = channel_bytes{};
+      wire = layer_bytes{};
       sent = std::exchange(sent_callbacks_, {});
     }
     return !error || error == asio::error::would_block;
@@ -170,12 +170,12 @@ public:
     return bytes_ + wire.size();
   }
 
-  channel_bytes wire;         ///< Next bytes for the socket.
+  layer_bytes wire;           ///< Next bytes for the socket.
   clock::time_point progress; ///< Time of the last write, or when the wait for one began.
 
 private:
-  bool fill(channel* tls) {
-    channel_bytes plain;
+  bool fill(security_layer* tls) {
+    layer_bytes plain;
     while (!pieces_.empty() && plain.size() < io_slice_bytes) {
       auto& next = pieces_.front();
       auto part = std::string_view{next.text}.substr(offset_, io_slice_bytes - plain.size());
@@ -279,7 +279,7 @@ private:
   void start_handler();
   failure_or<done> claim_stream();
   bool is_still_authorized(clock::time_point now);
-  void reject(const problem& cause);
+  void reject(const http_failure& cause);
   void end_exchange();
   void write_socket();
   void after_response();
@@ -287,7 +287,7 @@ private:
 
   asio_port& port_;
   tcp::socket socket_;
-  channel_ptr tls_;
+  layer_ptr tls_;
   std::size_t tls_bytes_ = 0;                 ///< Memory used by the handshake.
   clock::time_point auth_checked_at_ = since; ///< Time of the last credential check.
   std::string input_;
@@ -566,7 +566,7 @@ void connection::receive(std::span<const char> wire) {
   }
   if (!sent_server_hello_)
     return run_handshake(wire);
-  channel_bytes plain;
+  layer_bytes plain;
   if (out.is_empty())
     out.progress = clock::now();
   if (!tls_->receive(wire, plain, out.wire) || out.wire.size() > 2 * io_slice_bytes) // TLS itself may respond
@@ -579,8 +579,8 @@ void connection::receive(std::span<const char> wire) {
 /// connection keeps reading, so a client that has disconnected costs no signature.
 void connection::run_handshake(std::span<const char> wire) {
   struct handshake_step {
-    channel_ptr tls;
-    channel_bytes in, plain, response;
+    layer_ptr tls;
+    layer_bytes in, plain, response;
     bool succeeded = false;
   };
   auto work = std::make_shared<handshake_step>(handshake_step{std::move(tls_), {wire.begin(), wire.end()}, {}, {}});
@@ -603,7 +603,7 @@ void connection::run_handshake(std::span<const char> wire) {
   auto run = [work, finish, &port = port_] {
     port.guarded([&] {
       if (!work->tls)
-        work->tls = port.parts.tls->make(channel_side::accepting, {}, {});
+        work->tls = port.parts.tls->make(layer_side::accepting, {}, {});
       work->succeeded = work->tls->receive(work->in, work->plain, work->response).ok();
     });
     port.io_mailbox->post(finish);
@@ -702,7 +702,7 @@ void connection::read_request() try {
   }
   if (has_eof_)
     close();
-} catch (const problem& cause) {
+} catch (const http_failure& cause) {
   reject(cause);
 } catch (const std::exception& e) {
   reject({500, status::errored, std::string{"the request cannot be read: "} + e.what()});
@@ -725,7 +725,7 @@ bool connection::read_head() {
     return false;
   request_->head_bytes = before - input_.size();
   request_->head = std::move(*head);
-  request_->admitted = port_.parts.admit(request_->head, {host, tls_ ? tls_->peer() : channel_peer{}});
+  request_->admitted = port_.parts.admit(request_->head, {host, tls_ ? tls_->peer() : layer_peer{}});
   auto needed = request_->admitted.route->permission;
   request_->client = consumer_of(request_->head.request.sender, needed);
   if (needed != access_level::none && !(quota && quota->slot.covers(request_->client))) {
@@ -792,7 +792,7 @@ bool connection::is_still_authorized(clock::time_point now) {
 }
 
 /// Responds without calling a handler. An unread body disables keep-alive, as the next request would start inside it.
-void connection::reject(const problem& cause) {
+void connection::reject(const http_failure& cause) {
   if (!request_)
     return close();
   if (request_->head.has_body || cause.http == 503)
@@ -961,7 +961,7 @@ bool asio_port::guarded(const callback& function) const noexcept {
   try {
     function();
     return true;
-  } catch (const problem& cause) {
+  } catch (const http_failure& cause) {
     parts.warn("a request failed: " + cause.reason);
   } catch (const std::exception& e) {
     parts.warn(std::string{"a request failed with an exception: "} + e.what());

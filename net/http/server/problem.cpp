@@ -54,11 +54,11 @@ static int http_status_of(status code) noexcept {
   }
 }
 
-problem problem_of(const failure& cause) {
+http_failure problem_of(const failure& cause) {
   return {http_status_of(cause.code), cause.code, cause.message, 0, {}, cause.retry_after};
 }
 
-problem bad_input(std::string reason, int http) {
+http_failure bad_input(std::string reason, int http) {
   return {http, http == 401 || http == 403 ? status::unauthorized : status::invalid_argument, std::move(reason)};
 }
 
@@ -67,7 +67,7 @@ std::string_view to_string(proposal_outcome x) noexcept {
   return names[static_cast<std::size_t>(x)];
 }
 
-static std::string problem_text(const problem& cause) {
+static std::string problem_text(const http_failure& cause) {
   nlohmann::ordered_json result{{"status", cause.http},
                                 {"code", kommander::to_string(cause.code)},
                                 {"outcome", to_string(outcome(cause.code))},
@@ -79,7 +79,7 @@ static std::string problem_text(const problem& cause) {
   return result.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-http_response problem_response(const problem& cause) {
+http_response problem_response(const http_failure& cause) {
   http_response result{cause.http, problem_text(cause), "application/problem+json"};
   if (cause.http == 401)
     result.headers.emplace_back("WWW-Authenticate", "Bearer");

@@ -9,7 +9,7 @@
 namespace kommander::net {
 
 /// An error response. Handlers throw it, and the server catches it.
-struct problem {
+struct http_failure {
   int http = 500; ///< HTTP status.
   status code = status::errored;
   std::string reason;                       ///< Names the value, the rule and the remedy.
@@ -18,13 +18,13 @@ struct problem {
   std::chrono::milliseconds retry_after{0}; ///< Suggested delay before a retry, or 0 if there is none.
 };
 
-problem problem_of(const failure& cause);
+http_failure problem_of(const failure& cause);
 
 /// Returns the error for invalid input.
-problem bad_input(std::string reason, int http = 400);
+http_failure bad_input(std::string reason, int http = 400);
 
 std::string_view to_string(proposal_outcome x) noexcept;
 
-http_response problem_response(const problem& cause);
+http_response problem_response(const http_failure& cause);
 
 } // namespace kommander::net

@@ -260,7 +260,7 @@ const route_table::row& route_table::find(request_head& head) const {
         others += (others.empty() ? "" : ", ") + method;
     }
   if (!others.empty())
-    throw problem{405, status::invalid_argument, path + " needs the method " + others, 0, others};
+    throw http_failure{405, status::invalid_argument, path + " needs the method " + others, 0, others};
   throw bad_input("there is no " + path.substr(0, 200) + "; /openapi.json lists the paths", 404);
 }
 

@@ -60,7 +60,7 @@ std::string to_lower_case(beast::string_view text) {
   return result;
 }
 
-problem head_parse_error(const beast::error_code& error, std::string_view head) {
+http_failure head_parse_error(const beast::error_code& error, std::string_view head) {
   auto line = head.substr(0, head.find("\r\n"));
   if (error == http::error::bad_version && line.find(" HTTP/") != std::string_view::npos)
     return bad_input("the version of HTTP must be 1.1 or 1.0", 505);
@@ -185,9 +185,9 @@ std::string& request_reader::body() noexcept {
 
 void check_body_size(std::uint64_t bytes, std::size_t bytes_max) {
   if (bytes > bytes_max)
-    throw problem{413, status::payload_too_large,
-                  "the body has at least " + std::to_string(bytes) + " bytes, and at most " + std::to_string(bytes_max)
-                    + " are allowed here: send less"};
+    throw http_failure{413, status::payload_too_large,
+                     "the body has at least " + std::to_string(bytes) + " bytes, and at most "
+                       + std::to_string(bytes_max) + " are allowed here: send less"};
 }
 
 std::string validate_response(const http_response& response) {

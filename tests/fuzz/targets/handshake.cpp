@@ -1,10 +1,10 @@
-// Fuzz target: two channels and a man in the middle that alters, drops, replays, reflects and injects bytes.
+// Fuzz target: two layers and a man in the middle that alters, drops, replays, reflects and injects bytes.
 //
-// The first byte selects the kind of channel. Commands of three bytes follow: an action and two numbers.
+// The first byte selects the kind of layer. Commands of three bytes follow: an action and two numbers.
 #include <memory>
 #include <vector>
 
-#include "net/security/secret_channel.hpp"
+#include "net/security/secret_layer.hpp"
 #include "net/security/tls_factory.hpp"
 #include "tests/fuzz/targets/check.hpp"
 #include "tests/support/certificates.hpp"
@@ -16,11 +16,11 @@ using namespace kommander::test;
 
 namespace {
 
-/// Both ends of one kind of channel. The connecting side is node 1 and the accepting side is node 2, if the channel
+/// Both ends of one kind of layer. The connecting side is node 1 and the accepting side is node 2, if the layer
 /// proves identities.
 struct kind {
-  channel_factory_ptr dialing;
-  channel_factory_ptr accepting;
+  layer_factory_ptr dialing;
+  layer_factory_ptr accepting;
   bool dialing_is_proved = true; ///< True if the accepting side knows the identity of the other one.
   bool proves_nodes = true;
 };
@@ -38,7 +38,7 @@ kind make_tls(bool mutual) {
 }
 
 /// Both ends know the secret. For the accepting side, it may be the second one.
-class secret_factory : public channel_factory {
+class secret_factory : public layer_factory {
 public:
   secret_factory(raft_id self, std::string secret, std::string accepted) {
     auto x = std::make_shared<secret_settings>();
@@ -49,8 +49,8 @@ public:
     settings_ = std::move(x);
   }
 
-  [[nodiscard]] channel_ptr make(channel_side side, raft_id expected, const std::string& host) const override {
-    return make_secret_channel(settings_, {side, expected, host, {}, {}});
+  [[nodiscard]] layer_ptr make(layer_side side, raft_id expected, const std::string& host) const override {
+    return make_secret_layer(settings_, {side, expected, host, {}, {}});
   }
 
   [[nodiscard]] std::string describe() const override {
@@ -75,11 +75,11 @@ const std::vector<kind>& kinds() {
 }
 
 struct end {
-  channel_ptr channel;
+  layer_ptr layer;
   raft_id self;
-  channel_bytes out;   ///< Bytes that the attacker has not taken yet.
-  channel_bytes taken; ///< Earlier bytes, for replays.
-  channel_bytes plain;
+  layer_bytes out;   ///< Bytes that the attacker has not taken yet.
+  layer_bytes taken; ///< Earlier bytes, for replays.
+  layer_bytes plain;
   std::string said;
   bool failed = false;
 };
@@ -87,12 +87,12 @@ struct end {
 class game {
 public:
   explicit game(const kind& x) : kind_{x} {
-    dialing_.channel = x.dialing->make(channel_side::dialing, raft_id{2}, "127.0.0.1");
+    dialing_.layer = x.dialing->make(layer_side::dialing, raft_id{2}, "127.0.0.1");
     dialing_.self = raft_id{1};
-    accepting_.channel = x.accepting->make(channel_side::accepting, raft_id{}, "127.0.0.1");
+    accepting_.layer = x.accepting->make(layer_side::accepting, raft_id{}, "127.0.0.1");
     accepting_.self = raft_id{2};
-    note(dialing_, dialing_.channel->start(dialing_.out));
-    note(accepting_, accepting_.channel->start(accepting_.out));
+    note(dialing_, dialing_.layer->start(dialing_.out));
+    note(accepting_, accepting_.layer->start(accepting_.out));
   }
 
   /// Returns the number of used bytes in `rest`, which follow the command.
@@ -136,37 +136,37 @@ private:
 
   void check(const end& x) const {
     const auto& other = &x == &dialing_ ? accepting_ : dialing_;
-    demand(!x.failed || !x.channel->is_open(), "a failed channel is not open");
-    if (!x.channel->is_open())
-      demand(x.plain.size() <= other.said.size(), "a closed channel delivers no additional bytes");
+    demand(!x.failed || !x.layer->is_open(), "a failed layer is not open");
+    if (!x.layer->is_open())
+      demand(x.plain.size() <= other.said.size(), "a closed layer delivers no additional bytes");
     auto must_be_proved = &x == &dialing_ || kind_.dialing_is_proved;
-    if (x.channel->is_open() && must_be_proved)
-      demand(x.channel->peer().authenticated && (!kind_.proves_nodes || x.channel->peer().node == other.self),
+    if (x.layer->is_open() && must_be_proved)
+      demand(x.layer->peer().authenticated && (!kind_.proves_nodes || x.layer->peer().node == other.self),
              "the peer has the proven identity");
     std::string_view heard{x.plain.data(), x.plain.size()};
     demand(other.said.starts_with(heard), "the received bytes were sent, once and in order");
   }
 
-  void receive(end& x, const channel_bytes& wire) {
+  void receive(end& x, const layer_bytes& wire) {
     auto before = x.out.size();
-    note(x, x.channel->receive(wire, x.plain, x.out));
+    note(x, x.layer->receive(wire, x.plain, x.out));
     demand(x.out.size() - before <= 64 * 1024, "a response is short");
   }
 
   void deliver(end& from, end& to, std::size_t n) {
     n = std::min(n, from.out.size());
-    channel_bytes wire(from.out.begin(), from.out.begin() + static_cast<std::ptrdiff_t>(n));
+    layer_bytes wire(from.out.begin(), from.out.begin() + static_cast<std::ptrdiff_t>(n));
     from.out.erase(from.out.begin(), from.out.begin() + static_cast<std::ptrdiff_t>(n));
     from.taken = wire;
     receive(to, wire);
   }
 
   void say(end& x, const std::string& text) {
-    auto open = x.channel->is_open();
-    auto good = x.channel->send(text, x.out);
-    demand(good.ok() == open, "exactly the open channels can send");
+    auto open = x.layer->is_open();
+    auto good = x.layer->send(text, x.out);
+    demand(good.ok() == open, "exactly the open layers can send");
     if (!good)
-      return; // an error of the owner, after which a channel may continue
+      return; // an error of the owner, after which a layer may continue
     x.said += text;
     note(x, good);
   }

@@ -557,8 +557,8 @@ CAF_TEST(only an administrator retries or deletes a dead letter and each id work
   CAF_CHECK(fails(request(0, "DELETE", path + "zz", {}, as("administer")), 400, "not_applied", "id"));
   CAF_REQUIRE(send("bob/freeze", R"({"on":false})").status == 200);
   CAF_CHECK_EQUAL(request(0, "DELETE", path + ids[0], {}, as("administer")).status, 200);
-  CAF_CHECK(ends(2, "--yes", "delete " + ids[1]));
-  CAF_CHECK(ends(0, R"({"deleted":")" + ids[1], "delete --yes --json " + ids[1]));
+  CAF_CHECK(ends(2, "--yes", "delete-problem " + ids[1]));
+  CAF_CHECK(ends(0, R"({"deleted":")" + ids[1], "delete-problem --yes --json " + ids[1]));
   CAF_CHECK_EQUAL(request(0, "POST", path + ids[2] + "/retry", {}, as("administer")).status, 200);
   CAF_CHECK_EQUAL(request(1, "POST", path + ids[2] + "/retry", {}, as("administer")).status, 404);
   CAF_CHECK(ends(1, "Started a retry of " + ids[3], "retry " + ids[3] + " " + ids[0]));

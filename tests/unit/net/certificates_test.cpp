@@ -53,14 +53,14 @@ struct fixture {
     return x;
   }
 
-  static channel_pair pair(const security_config& from, const security_config& to, const std::string& host) {
+  static layer_pair pair(const security_config& from, const security_config& to, const std::string& host) {
     auto dialing = tls_factory::load(from, true);
     auto accepting = tls_factory::load(to, true, true);
     if (!dialing || !accepting)
       throw std::runtime_error{dialing ? accepting.error().message : dialing.error().message};
-    channel_pair x;
-    x.dialing.channel = (*dialing)->make(channel_side::dialing, (*accepting)->own_name().node, host);
-    x.accepting.channel = (*accepting)->make(channel_side::accepting, raft_id{}, "");
+    layer_pair x;
+    x.dialing.layer = (*dialing)->make(layer_side::dialing, (*accepting)->own_name().node, host);
+    x.accepting.layer = (*accepting)->make(layer_side::accepting, raft_id{}, "");
     return x;
   }
 };
@@ -79,14 +79,14 @@ CAF_TEST(the commands for a CA make certificates that nodes and clients use) {
   auto nodes = pair(settings("node-1"), settings("node-2"), "10.0.0.2");
   CAF_CHECK(nodes.open());
   CAF_CHECK_EQUAL(nodes.errors(), "dialing: \"\", accepting: \"\"");
-  CAF_CHECK_EQUAL(nodes.accepting.channel->peer().node, raft_id{1});
-  CAF_CHECK_EQUAL(nodes.dialing.channel->peer().node, raft_id{2});
+  CAF_CHECK_EQUAL(nodes.accepting.layer->peer().node, raft_id{1});
+  CAF_CHECK_EQUAL(nodes.dialing.layer->peer().node, raft_id{2});
   CAF_CHECK(pair(settings("node-3"), settings("node-1"), "ledger-1.example").open());
   CAF_CHECK(!pair(settings("node-3"), settings("node-1"), "ledger-2.example").open());
   CAF_CHECK(!pair(settings("node-3"), settings("node-1"), "10.0.0.2").open());
   auto client = pair(settings("client"), settings("node-3"), "10.0.0.3");
   CAF_CHECK(client.open());
-  CAF_CHECK(client.accepting.channel->peer().client);
+  CAF_CHECK(client.accepting.layer->peer().client);
   for (const auto* name : {"authority.key", "node-1.key", "client.key"})
     CAF_CHECK(is_private(directory / name));
 }

@@ -233,7 +233,7 @@ CAF_TEST(the id of a gateway cannot be guessed) {
 }
 
 CAF_TEST(a connection may only carry frames of the node that it has authenticated) {
-  auto reason = [](net::channel_peer peer) { return net::check_frame_sender(peer, node_1); };
+  auto reason = [](net::layer_peer peer) { return net::check_frame_sender(peer, node_1); };
   CAF_CHECK_EQUAL(reason({}), "its connection is not authenticated as node 1");
   CAF_CHECK_EQUAL(reason({true, true, {}, {}}), "a client sends it in the name of node 1");
   CAF_CHECK_EQUAL(reason({true, false, {}, {}}), ""); // a member of the cluster with an unknown id

@@ -8,7 +8,7 @@
 #include "net/codec/frame.hpp"
 #include "net/middleman/system_module.hpp"
 #include "tests/unit/net/basp.hpp"
-#include "tests/unit/net/channel_socket.hpp"
+#include "tests/unit/net/layer_socket.hpp"
 #include "tests/unit/net/support.hpp"
 
 namespace kommander::test {
@@ -33,10 +33,10 @@ private:
   std::set<raft_id> all_;
 };
 
-/// Uses CAF's protocol on an open channel.
+/// Uses CAF's protocol on an open layer.
 class impostor {
 public:
-  explicit impostor(channel_socket& socket) : socket_{socket} {
+  explicit impostor(layer_socket& socket) : socket_{socket} {
     auto header = socket_.receive(caf::io::basp::header_size);
     caf::io::basp::header parsed;
     if (!cafx::load(&system_, header, parsed))
@@ -68,7 +68,7 @@ public:
   }
 
 private:
-  channel_socket& socket_;
+  layer_socket& socket_;
   network_config config_;
   caf::actor_system system_{config_};
   basp_writer writer_{system_};

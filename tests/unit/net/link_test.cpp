@@ -1,8 +1,8 @@
 #define CAF_SUITE net_link
 
 #include "net/codec/message_codec.hpp"
-#include "net/link/outbox.hpp"
-#include "net/link/session.hpp"
+#include "net/link/link_protocol.hpp"
+#include "net/link/send_queue.hpp"
 #include "tests/unit/net/messages.hpp"
 
 #include <deque>
@@ -33,8 +33,8 @@ std::vector<std::uint64_t> numbers_in(const std::optional<outgoing_body>& x) {
 using list = std::vector<std::uint64_t>;
 
 /// Two ends of one link.
-struct pair_of_sessions {
-  explicit pair_of_sessions(const session_limits& limits = {})
+struct protocol_pair {
+  explicit protocol_pair(const link_protocol_limits& limits = {})
     : one{"c", node_1, node_2, limits},
       two{"c", node_2, node_1, limits} {
     one.begin(5);
@@ -51,17 +51,17 @@ struct pair_of_sessions {
     return two.receive(x, taken);
   }
 
-  link_session one;
-  link_session two;
+  link_protocol one;
+  link_protocol two;
   std::vector<raft_message> taken;
 };
 
 } // namespace
 
-// -- outbox ---------------------------------------------------------------------------------------------------------
+// -- send_queue ---------------------------------------------------------------------------------------------------------
 
 CAF_TEST(messages leave in one body and in the order in which they came) {
-  outbox box{{}};
+  send_queue box{{}};
   box.push(make_append(1, "a"));
   box.push(make_heartbeat(2));
   box.push(make_append(3, "b"));
@@ -71,7 +71,7 @@ CAF_TEST(messages leave in one body and in the order in which they came) {
 }
 
 CAF_TEST(control messages go ahead of entries that the window holds back) {
-  outbox box{{}};
+  send_queue box{{}};
   box.push(make_append(1, "a"));
   box.push(make_heartbeat(2));
   CAF_CHECK(numbers_in(box.next(false, true)) == list{2});
@@ -80,9 +80,9 @@ CAF_TEST(control messages go ahead of entries that the window holds back) {
 }
 
 CAF_TEST(control messages go ahead of entries that fill more than one body) {
-  outbox_limits limits;
+  send_queue_limits limits;
   limits.frame_bytes_max = 1000;
-  outbox box{limits};
+  send_queue box{limits};
   for (std::uint64_t i = 1; i <= 4; ++i)
     box.push(make_append(i, std::string(500, 'x')));
   box.push(make_heartbeat(5));
@@ -91,7 +91,7 @@ CAF_TEST(control messages go ahead of entries that fill more than one body) {
 }
 
 CAF_TEST(a flood of large responses shares the link with entries and small responses) {
-  outbox box{{.frame_bytes_max = 150'000, .queue_bytes_max = 400'000}};
+  send_queue box{{.frame_bytes_max = 150'000, .queue_bytes_max = 400'000}};
   auto respond = [&](std::uint64_t id, std::size_t size) {
     box.push({partition_id{1}, node_1, node_2, {}, node_response{id, bytes{std::string(size, 'x')}}});
   };
@@ -114,7 +114,7 @@ CAF_TEST(a flood of large responses shares the link with entries and small respo
 }
 
 CAF_TEST(gossip goes ahead of entries and calls that the window holds back) {
-  outbox box{{}};
+  send_queue box{{}};
   box.push(make_append(1, "a"));
   box.push({partition_id{}, node_1, node_2, {}, node_call{2, bytes{"call"}}});
   box.push({partition_id{}, node_1, node_2, {}, node_gossip{bytes{"ping"}}});
@@ -128,7 +128,7 @@ CAF_TEST(gossip goes ahead of entries and calls that the window holds back) {
 }
 
 CAF_TEST(nothing is sent while both flows are blocked) {
-  outbox box{{}};
+  send_queue box{{}};
   box.push(make_heartbeat(1));
   CAF_CHECK(!box.next(false, false));
   CAF_CHECK(!box.next(true, false));
@@ -136,10 +136,10 @@ CAF_TEST(nothing is sent while both flows are blocked) {
 }
 
 CAF_TEST(a full queue drops and counts messages) {
-  outbox_limits limits;
+  send_queue_limits limits;
   limits.queue_bytes_max = 800;
   limits.control_bytes_max = 190;
-  outbox box{limits};
+  send_queue box{limits};
   for (std::uint64_t i = 1; i <= 3; ++i)
     box.push(make_append(i, std::string(300, 'x')));
   CAF_CHECK_EQUAL(box.dropped(), 1u);
@@ -153,8 +153,8 @@ CAF_TEST(a full queue drops and counts messages) {
 CAF_TEST(the largest proposal passes the limits of each link) {
   const transport_context any;
   auto largest = make_append(1, std::string(proposal_bytes_max, 'x'));
-  outbox box{{any.frame_bytes_max, any.message_bytes_max, any.link_queue_bytes}};
-  pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max, 1}};
+  send_queue box{{any.frame_bytes_max, any.message_bytes_max, any.link_queue_bytes}};
+  protocol_pair link{{any.frame_bytes_max, any.message_bytes_max, 1}};
   box.push(raft_message{largest});
   while (auto body = box.next(true, true))
     CAF_REQUIRE(link.receive(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::accepted);
@@ -162,7 +162,7 @@ CAF_TEST(the largest proposal passes the limits of each link) {
 }
 
 CAF_TEST(an append without entries stays behind the entries that it names) {
-  outbox box{{}};
+  send_queue box{{}};
   box.push(make_append(1, "a"));
   box.push({partition_id{1}, node_1, node_2, raft_term{7}, append_request{{log_index{1}, raft_term{7}}, {}, {}}});
   CAF_CHECK(!box.next(false, true));
@@ -175,7 +175,7 @@ CAF_TEST(a large message is not retransmitted until it has arrived) {
   part.data = bytes{std::string(100'000, 'x')};
   for (const auto& large :
        {make_append(1, std::string(100'000, 'x')), raft_message{partition_id{1}, node_1, node_2, {}, part}}) {
-    outbox box{{}};
+    send_queue box{{}};
     auto is_taken = [&] {
       auto before = box.dropped();
       box.push(raft_message{large});
@@ -195,18 +195,18 @@ CAF_TEST(a large message is not retransmitted until it has arrived) {
 }
 
 CAF_TEST(a message larger than all its frames may be is dropped and counted) {
-  outbox_limits limits;
+  send_queue_limits limits;
   limits.message_bytes_max = 1000;
-  outbox box{limits};
+  send_queue box{limits};
   box.push(make_append(1, std::string(1000, 'x')));
   CAF_CHECK_EQUAL(box.dropped(), 1u);
   CAF_CHECK(box.empty());
 }
 
 CAF_TEST(a message larger than a frame leaves in parts and control messages go between them) {
-  outbox_limits limits;
+  send_queue_limits limits;
   limits.frame_bytes_max = 1000;
-  outbox box{limits};
+  send_queue box{limits};
   box.push(make_append(1, std::string(2500, 'x')));
   box.push(make_append(2, "after"));
   auto first = box.next(true, true);
@@ -229,7 +229,7 @@ CAF_TEST(a message larger than a frame leaves in parts and control messages go b
 }
 
 CAF_TEST(a body contains at most the messages that a receiver accepts) {
-  outbox box{{}};
+  send_queue box{{}};
   for (std::uint64_t i = 1; i <= messages_per_body_max + 1; ++i)
     box.push({partition_id{1}, node_1, node_2, raft_term{1}, timeout_now{}});
   CAF_CHECK_EQUAL(numbers_in(box.next(true, true)).size(), messages_per_body_max);
@@ -237,9 +237,9 @@ CAF_TEST(a body contains at most the messages that a receiver accepts) {
 }
 
 CAF_TEST(clearing discards a partly sent message and counts the queued ones) {
-  outbox_limits limits;
+  send_queue_limits limits;
   limits.frame_bytes_max = 1000;
-  outbox box{limits};
+  send_queue box{limits};
   box.push(make_append(1, std::string(2500, 'x')));
   box.push(make_heartbeat(2));
   CAF_CHECK(numbers_in(box.next(true, true)) == list{2});
@@ -264,8 +264,8 @@ struct journey {
 journey travel(std::size_t size, std::size_t bytes_per_second, time_span delay) {
   using std::chrono::milliseconds;
   const transport_context any;
-  pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max}};
-  outbox box{{any.frame_bytes_max, any.message_bytes_max}};
+  protocol_pair link{{any.frame_bytes_max, any.message_bytes_max}};
+  send_queue box{{any.frame_bytes_max, any.message_bytes_max}};
   send_window pace;
   auto large = make_append(1, std::string(size, 'x'));
   std::deque<std::pair<time_point, frame>> forth, back;
@@ -319,10 +319,10 @@ CAF_TEST(the window grows to fill a fast and long wire) {
   CAF_CHECK(far.large < std::chrono::seconds{6});
 }
 
-// -- session --------------------------------------------------------------------------------------------------------
+// -- protocol -------------------------------------------------------------------------------------------------------
 
 CAF_TEST(frames are accepted in order and once) {
-  pair_of_sessions link;
+  protocol_pair link;
   auto first = link.data(make_append(1, "a"));
   auto second = link.data(make_append(2, "b"));
   CAF_CHECK(link.receive(first) == frame_verdict::accepted);
@@ -332,7 +332,7 @@ CAF_TEST(frames are accepted in order and once) {
 }
 
 CAF_TEST(a frame that is missing breaks the connection) {
-  pair_of_sessions link;
+  protocol_pair link;
   link.data(make_append(1, "a"));
   CAF_CHECK(link.receive(link.data(make_append(2, "b"))) == frame_verdict::violation);
   CAF_CHECK(!link.two.violation().empty());
@@ -340,7 +340,7 @@ CAF_TEST(a frame that is missing breaks the connection) {
 }
 
 CAF_TEST(received messages have the ids of the connected disks) {
-  pair_of_sessions link;
+  protocol_pair link;
   const raft_id from{(5ull << 32) + 1};
   const raft_id to{(6ull << 32) + 2};
   link.two.set_message_ids(from, to);
@@ -349,7 +349,7 @@ CAF_TEST(received messages have the ids of the connected disks) {
 }
 
 CAF_TEST(frames of an earlier connection are ignored) {
-  pair_of_sessions link;
+  protocol_pair link;
   auto old = link.data(make_append(1, "a"));
   link.two.begin(6);
   CAF_CHECK(link.receive(old) == frame_verdict::ignored);
@@ -357,10 +357,10 @@ CAF_TEST(frames of an earlier connection are ignored) {
 }
 
 CAF_TEST(unacknowledged data close the window and an acknowledgement opens it) {
-  session_limits limits;
+  link_protocol_limits limits;
   limits.window_bytes = 1000;
   limits.control_bytes = 1000;
-  pair_of_sessions link{limits};
+  protocol_pair link{limits};
   std::vector<frame> frames;
   while (link.one.can_send_entries())
     frames.push_back(link.data(make_append(1, std::string(300, 'x'))));
@@ -377,7 +377,7 @@ CAF_TEST(unacknowledged data close the window and an acknowledgement opens it) {
 }
 
 CAF_TEST(a confirmation of more than was sent breaks the connection) {
-  pair_of_sessions link;
+  protocol_pair link;
   auto x = link.two.make_frame(frame_kind::ack);
   x.acked = 1;
   std::vector<raft_message> none;
@@ -385,12 +385,12 @@ CAF_TEST(a confirmation of more than was sent breaks the connection) {
 }
 
 CAF_TEST(parts of a large message are reassembled) {
-  session_limits limits;
+  link_protocol_limits limits;
   limits.frame_bytes_max = 1000;
-  pair_of_sessions link{limits};
-  outbox_limits box_limits;
+  protocol_pair link{limits};
+  send_queue_limits box_limits;
   box_limits.frame_bytes_max = 1000;
-  outbox box{box_limits};
+  send_queue box{box_limits};
   box.push(make_append(1, std::string(5000, 'x')));
   auto frames = 0;
   while (auto body = box.next(true, true)) {
@@ -404,27 +404,27 @@ CAF_TEST(parts of a large message are reassembled) {
 }
 
 CAF_TEST(a part of a message that is too large breaks the connection) {
-  session_limits limits;
+  link_protocol_limits limits;
   limits.message_bytes_max = 5000;
-  pair_of_sessions link{limits};
+  protocol_pair link{limits};
   CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 0, 5001})) == frame_verdict::violation);
 }
 
 CAF_TEST(a part at the wrong offset breaks the connection) {
-  pair_of_sessions link;
+  protocol_pair link;
   CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 0, 3})) == frame_verdict::accepted);
   CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 2, 3})) == frame_verdict::violation);
 }
 
 CAF_TEST(a body that is larger than a frame breaks the connection) {
-  session_limits limits;
+  link_protocol_limits limits;
   limits.frame_bytes_max = 100;
-  pair_of_sessions link{limits};
+  protocol_pair link{limits};
   CAF_CHECK(link.receive(link.data(make_append(1, std::string(200, 'x')))) == frame_verdict::violation);
 }
 
 CAF_TEST(a body that cannot be read breaks the connection) {
-  pair_of_sessions link;
+  protocol_pair link;
   CAF_CHECK(link.receive(link.one.make_frame(frame_kind::data, {"\x01\x63", 0, 0})) == frame_verdict::violation);
   CAF_CHECK_NOT_EQUAL(link.two.violation().find("kind 99"), std::string::npos);
 }

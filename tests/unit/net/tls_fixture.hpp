@@ -1,4 +1,4 @@
-/// Common part of the tests of TLS: a CA, nodes with certificates in files, pairs of channels.
+/// Common part of the tests of TLS: a CA, nodes with certificates in files, pairs of layers.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 #include "tests/support/certificates.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
-#include "tests/unit/net/channel_pair.hpp"
+#include "tests/unit/net/layer_pair.hpp"
 
 namespace kommander::test {
 
@@ -61,14 +61,14 @@ struct tls_fixture {
     return *made;
   }
 
-  channel_pair pair(const net::channel_factory& from, const net::channel_factory& to) const {
-    channel_pair x;
-    x.dialing.channel = from.make(net::channel_side::dialing, expected, host);
-    x.accepting.channel = to.make(net::channel_side::accepting, raft_id{}, "");
+  layer_pair pair(const net::layer_factory& from, const net::layer_factory& to) const {
+    layer_pair x;
+    x.dialing.layer = from.make(net::layer_side::dialing, expected, host);
+    x.accepting.layer = to.make(net::layer_side::accepting, raft_id{}, "");
     return x;
   }
 
-  channel_pair pair() const {
+  layer_pair pair() const {
     auto from = load(dialing, settings_of(dialing, "dialing"));
     auto to = load(accepting, settings_of(accepting, "accepting"));
     return pair(*from, *to);

@@ -238,8 +238,8 @@ CAF_TEST(a peer has a common name only if its verified certificate has exactly o
     replace(own);
     auto x = pair(*load(dialing, from_settings), *to);
     CAF_REQUIRE(x.open());
-    CAF_CHECK_EQUAL(x.accepting.channel->peer().fingerprint, net::to_text(*fingerprint_of(*own.certificate)));
-    return x.accepting.channel->peer().common_name;
+    CAF_CHECK_EQUAL(x.accepting.layer->peer().fingerprint, net::to_text(*fingerprint_of(*own.certificate)));
+    return x.accepting.layer->peer().common_name;
   };
   CAF_CHECK_EQUAL(name_after({"admin"}), "admin");
   CAF_CHECK_EQUAL(name_after({}), "");
@@ -250,7 +250,7 @@ CAF_TEST(a peer has a common name only if its verified certificate has exactly o
   accepting.demands = false;
   auto x = pair(**tls_factory::load(careless, false), *load(accepting, settings_of(accepting, "accepting")));
   CAF_REQUIRE(x.open());
-  CAF_CHECK_EQUAL(x.dialing.channel->peer().common_name + x.dialing.channel->peer().fingerprint, "");
+  CAF_CHECK_EQUAL(x.dialing.layer->peer().common_name + x.dialing.layer->peer().fingerprint, "");
 }
 
 CAF_TEST(contradictory settings are rejected) {
@@ -273,7 +273,7 @@ CAF_TEST(new certificates are used by new connections and the old ones go on) {
   CAF_CHECK(from->reload());
   auto x = pair(*from, *to);
   CAF_REQUIRE(x.open());
-  CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1 renewed");
+  CAF_CHECK_EQUAL(x.accepting.layer->peer().name, "CN=node 1 renewed");
   old.dialing.say("still here");
   old.run();
   CAF_CHECK_EQUAL(text_of(old.accepting.plain), "still here");
@@ -286,7 +286,7 @@ CAF_TEST(all certificates of the process are read again at once and the first fa
   CAF_CHECK(tls_factory::reload_all());
   auto x = pair(*from, *to);
   CAF_REQUIRE(x.open());
-  CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1 of today");
+  CAF_CHECK_EQUAL(x.accepting.layer->peer().name, "CN=node 1 of today");
   std::filesystem::remove(from_settings.certificate_file);
   auto failed = tls_factory::reload_all();
   CAF_REQUIRE(!failed);
@@ -318,7 +318,7 @@ CAF_TEST(new connections trigger a reload of the files) {
   write_text(from_settings.private_key_file, good.key_text());
   auto x = pair(*from, *to);
   CAF_REQUIRE(x.open());
-  CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1 renewed");
+  CAF_CHECK_EQUAL(x.accepting.layer->peer().name, "CN=node 1 renewed");
 }
 
 CAF_TEST(files are not checked for each connection) {

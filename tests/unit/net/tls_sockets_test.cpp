@@ -75,7 +75,7 @@ struct fixture : certificates {
     }
     auto made = net::tls_factory::load(settings, false);
     CAF_REQUIRE(made);
-    channel_socket x{target(), (*made)->make(net::channel_side::dialing, node_9, "127.0.0.1")};
+    layer_socket x{target(), (*made)->make(net::layer_side::dialing, node_9, "127.0.0.1")};
     return x.receive(1);
   }
 };
@@ -162,7 +162,7 @@ CAF_TEST(a node can only send in the name of its certificate) {
                     heard.into(x);
                   }};
   CAF_REQUIRE_EQUAL(eight.error(), "");
-  channel_socket socket{eight.self().address, (*made)->make(net::channel_side::dialing, raft_id{8}, "127.0.0.1")};
+  layer_socket socket{eight.self().address, (*made)->make(net::layer_side::dialing, raft_id{8}, "127.0.0.1")};
   CAF_REQUIRE(socket.is_open());
   impostor attacker{socket};
   CAF_REQUIRE(attacker.accepted());

@@ -20,14 +20,14 @@ struct fixture : tls_fixture {
     auto x = pair();
     auto opened = x.open();
     CAF_MESSAGE(x.errors());
-    return !opened && !x.dialing.channel->is_open() && x.dialing.out.empty() && contains(x.dialing.error, why);
+    return !opened && !x.dialing.layer->is_open() && x.dialing.out.empty() && contains(x.dialing.error, why);
   }
 
   bool accepting_rejects(const std::string& why) {
     auto x = pair();
     auto opened = x.open();
     CAF_MESSAGE(x.errors());
-    return !opened && !x.accepting.channel->is_open() && x.accepting.out.empty() && contains(x.accepting.error, why);
+    return !opened && !x.accepting.layer->is_open() && x.accepting.out.empty() && contains(x.accepting.error, why);
   }
 
   bool opens() {
@@ -46,7 +46,7 @@ struct fixture : tls_fixture {
 
   /// Pins the certificate of the accepting side, in the form that `write` gives it.
   template <class Write>
-  channel_pair pinned_pair(Write write) {
+  layer_pair pinned_pair(Write write) {
     accepting.signs_itself = true;
     auto own = issue_for(accepting);
     auto to = load(accepting, settings_of(accepting, "accepting", own));
@@ -67,12 +67,12 @@ CAF_TEST_FIXTURE_SCOPE(tls_tests, fixture)
 CAF_TEST(two nodes with certificates learn the id of each other) {
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK(x.accepting.channel->peer().authenticated);
-  CAF_CHECK_EQUAL(x.accepting.channel->peer().node, raft_id{1});
-  CAF_CHECK(!x.accepting.channel->peer().client);
-  CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1");
-  CAF_CHECK(x.dialing.channel->peer().authenticated);
-  CAF_CHECK_EQUAL(x.dialing.channel->peer().node, raft_id{2});
+  CAF_CHECK(x.accepting.layer->peer().authenticated);
+  CAF_CHECK_EQUAL(x.accepting.layer->peer().node, raft_id{1});
+  CAF_CHECK(!x.accepting.layer->peer().client);
+  CAF_CHECK_EQUAL(x.accepting.layer->peer().name, "CN=node 1");
+  CAF_CHECK(x.dialing.layer->peer().authenticated);
+  CAF_CHECK_EQUAL(x.dialing.layer->peer().node, raft_id{2});
   x.dialing.say("good day");
   x.accepting.say("to you too");
   x.run();
@@ -83,9 +83,9 @@ CAF_TEST(two nodes with certificates learn the id of each other) {
 CAF_TEST(the peer is unknown before the connection is open) {
   auto x = pair();
   x.start();
-  CAF_CHECK(!x.dialing.channel->peer().authenticated);
-  CAF_CHECK(!x.accepting.channel->peer().authenticated);
-  CAF_CHECK(x.dialing.channel->binding().empty());
+  CAF_CHECK(!x.dialing.layer->peer().authenticated);
+  CAF_CHECK(!x.accepting.layer->peer().authenticated);
+  CAF_CHECK(x.dialing.layer->binding().empty());
   x.dialing.say("too early");
   CAF_CHECK(contains(x.dialing.error, "before the connection is open"));
 }
@@ -94,12 +94,12 @@ CAF_TEST(only both ends know the same binding) {
   auto x = pair();
   auto y = pair();
   CAF_REQUIRE(x.open() && y.open());
-  CAF_CHECK_EQUAL(x.dialing.channel->binding().size(), 32u);
-  CAF_CHECK_EQUAL(x.dialing.channel->binding(), x.accepting.channel->binding());
-  CAF_CHECK_NOT_EQUAL(x.dialing.channel->binding(), y.dialing.channel->binding());
+  CAF_CHECK_EQUAL(x.dialing.layer->binding().size(), 32u);
+  CAF_CHECK_EQUAL(x.dialing.layer->binding(), x.accepting.layer->binding());
+  CAF_CHECK_NOT_EQUAL(x.dialing.layer->binding(), y.dialing.layer->binding());
 }
 
-CAF_TEST(a channel describes its protection) {
+CAF_TEST(a layer describes its protection) {
   auto from = load(dialing, settings_of(dialing, "dialing"));
   CAF_CHECK(contains(from->describe(), "TLS 1.3 with certificates of both sides, signed by a CA in "));
   CAF_CHECK_EQUAL(from->own_name().node, raft_id{1});
@@ -225,9 +225,9 @@ CAF_TEST(a server is found by its name and not by the subject of its certificate
   auto with_host = [this](const std::string& name) {
     auto from = load(dialing, settings_of(dialing, "dialing"));
     auto to = load(accepting, settings_of(accepting, "accepting"));
-    channel_pair x;
-    x.dialing.channel = from->make(channel_side::dialing, expected, name);
-    x.accepting.channel = to->make(channel_side::accepting, raft_id{}, "");
+    layer_pair x;
+    x.dialing.layer = from->make(layer_side::dialing, expected, name);
+    x.accepting.layer = to->make(layer_side::accepting, raft_id{}, "");
     x.open();
     return x.dialing.error;
   };
@@ -263,7 +263,7 @@ CAF_TEST(any node is accepted if it is dialed without an id) {
   expected = raft_id{};
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK_EQUAL(x.dialing.channel->peer().node, raft_id{2});
+  CAF_CHECK_EQUAL(x.dialing.layer->peer().node, raft_id{2});
 }
 
 CAF_TEST(a certificate that names no node is rejected on either side) {
@@ -338,8 +338,8 @@ CAF_TEST(clients are let in only where they are expected and never dialed) {
   accepting.admits_clients = true;
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK(x.accepting.channel->peer().client);
-  CAF_CHECK(!x.accepting.channel->peer().node);
+  CAF_CHECK(x.accepting.layer->peer().client);
+  CAF_CHECK(!x.accepting.layer->peer().node);
   accepting.request.names.back() = "URI:kommander:client";
   CAF_CHECK(dialing_rejects("a server uses it"));
 }
@@ -353,7 +353,7 @@ CAF_TEST(a peer without a certificate is rejected where one is required) {
   without.private_key_file.clear();
   auto x = pair(*load(dialing, without), *load(accepting, settings_of(accepting, "accepting")));
   CAF_CHECK(!x.open());
-  CAF_CHECK(!x.accepting.channel->is_open());
+  CAF_CHECK(!x.accepting.layer->is_open());
   CAF_CHECK(contains(x.accepting.error, "peer did not return a certificate"));
 }
 
@@ -366,9 +366,9 @@ CAF_TEST(with the certificate of the server only the client stays unknown) {
   auto from = load(dialing, without);
   auto x = pair(*from, *load(accepting, settings_of(accepting, "accepting")));
   CAF_REQUIRE(x.open());
-  CAF_CHECK(!x.accepting.channel->peer().authenticated);
-  CAF_CHECK(x.dialing.channel->peer().authenticated);
-  CAF_CHECK(!x.dialing.channel->peer().node);
+  CAF_CHECK(!x.accepting.layer->peer().authenticated);
+  CAF_CHECK(x.dialing.layer->peer().authenticated);
+  CAF_CHECK(!x.dialing.layer->peer().node);
   // A certificate that names a node must still be the right one.
   accepting.request = node_request(3);
   auto y = pair(*from, *load(accepting, settings_of(accepting, "accepting")));
@@ -389,9 +389,9 @@ CAF_TEST(insecure validation accepts any server and proves nothing) {
   accepting.request.names = {"URI:kommander:node:9"};
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK(!x.dialing.channel->peer().authenticated);
-  CAF_CHECK(!x.dialing.channel->peer().node);
-  CAF_CHECK(!x.accepting.channel->peer().authenticated);
+  CAF_CHECK(!x.dialing.layer->peer().authenticated);
+  CAF_CHECK(!x.dialing.layer->peer().node);
+  CAF_CHECK(!x.accepting.layer->peer().authenticated);
 }
 
 CAF_TEST(insecure validation never goes with mutual TLS) {
@@ -417,7 +417,7 @@ CAF_TEST(a pinned certificate needs no chain and no host) {
   auto y = pair(*load(dialing, settings_of(dialing, "dialing", mine)),
                 *load(accepting, settings_of(accepting, "accepting", its)));
   CAF_CHECK(y.open());
-  CAF_CHECK_EQUAL(y.accepting.channel->peer().node, raft_id{1});
+  CAF_CHECK_EQUAL(y.accepting.layer->peer().node, raft_id{1});
 }
 
 CAF_TEST(pins are read in any usual form) {

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <random>
 
-#include "net/security/tls_channel.hpp"
+#include "net/security/tls_layer.hpp"
 #include "tests/unit/net/tls_fixture.hpp"
 
 using namespace kommander;
@@ -41,7 +41,7 @@ public:
   }
 
   /// Exchanges bytes with `other` until it fails or sends no further ones. Returns the result of OpenSSL's handshake.
-  int run(channel_end& other) {
+  int run(layer_end& other) {
     auto code = 0;
     for (auto i = 0; i < 100 && other.error.empty(); ++i) {
       if (!other.out.empty())
@@ -69,16 +69,16 @@ private:
 struct fixture : tls_fixture {
   std::mt19937_64 random{20'261};
 
-  channel_end accepting_end() {
-    channel_end x;
-    x.channel = load(accepting, settings_of(accepting, "accepting"))->make(channel_side::accepting, raft_id{}, "");
+  layer_end accepting_end() {
+    layer_end x;
+    x.layer = load(accepting, settings_of(accepting, "accepting"))->make(layer_side::accepting, raft_id{}, "");
     x.start();
     return x;
   }
 
-  channel_end dialing_end() {
-    channel_end x;
-    x.channel = load(dialing, settings_of(dialing, "dialing"))->make(channel_side::dialing, expected, host);
+  layer_end dialing_end() {
+    layer_end x;
+    x.layer = load(dialing, settings_of(dialing, "dialing"))->make(layer_side::dialing, expected, host);
     x.start();
     return x;
   }
@@ -100,7 +100,7 @@ std::string record_header(std::size_t n) {
 }
 
 /// The end of each record in `wire`.
-std::vector<std::size_t> record_ends(const channel_bytes& wire) {
+std::vector<std::size_t> record_ends(const layer_bytes& wire) {
   std::vector<std::size_t> out;
   for (std::size_t at = 0; at + 5 <= wire.size();) {
     auto n = static_cast<std::size_t>(static_cast<unsigned char>(wire[at + 3])) << 8
@@ -148,10 +148,10 @@ CAF_TEST(data right behind the handshake is not lost) {
   x.start();
   x.accepting.hear(x.dialing.take()); // without the pair's delivery
   x.dialing.hear(x.accepting.take());
-  CAF_REQUIRE(x.dialing.channel->is_open());
+  CAF_REQUIRE(x.dialing.layer->is_open());
   x.dialing.say("at once");
   x.run();
-  CAF_CHECK(x.accepting.channel->is_open());
+  CAF_CHECK(x.accepting.layer->is_open());
   CAF_CHECK_EQUAL(text_of(x.accepting.plain), "at once");
 }
 
@@ -164,7 +164,7 @@ CAF_TEST(a changed byte anywhere in the handshake opens nothing) {
     auto x = pair(*from, *to);
     std::size_t seen = 0;
     auto stands_for_nothing = false;
-    x.change = [&](channel_bytes& wire) {
+    x.change = [&](layer_bytes& wire) {
       if (at >= seen && at < seen + wire.size()) {
         auto ends = record_ends(wire);
         ends.push_back(0);
@@ -193,7 +193,7 @@ CAF_TEST(a changed byte anywhere in a record is rejected and nothing of it comes
     size = x.dialing.out.size();
     x.dialing.out[at] = static_cast<char>(x.dialing.out[at] ^ (1 << (at % 8)));
     x.run();
-    auto rejected = !x.accepting.error.empty() && !x.accepting.channel->is_open();
+    auto rejected = !x.accepting.error.empty() && !x.accepting.layer->is_open();
     auto longer = at == 3 || at == 4; // a longer length: the receiver may wait for the record
     CAF_CHECK(rejected || longer);
     CAF_CHECK_EQUAL(text_of(x.accepting.plain), "");
@@ -213,7 +213,7 @@ CAF_TEST(records that come twice or in another order are rejected) {
     x.run();
     return std::pair{text_of(x.accepting.plain), !x.accepting.error.empty()};
   };
-  auto join = [](channel_bytes x, const channel_bytes& y) {
+  auto join = [](layer_bytes x, const layer_bytes& y) {
     x.insert(x.end(), y.begin(), y.end());
     return x;
   };
@@ -238,7 +238,7 @@ CAF_TEST(a recorded session cannot be played back) {
   auto to = load(accepting, settings_of(accepting, "accepting"));
   auto from = load(dialing, settings_of(dialing, "dialing"));
   auto x = pair(*from, *to);
-  channel_bytes recorded;
+  layer_bytes recorded;
   x.start();
   while (!x.dialing.out.empty() || !x.accepting.out.empty()) {
     recorded.insert(recorded.end(), x.dialing.out.begin(), x.dialing.out.end());
@@ -250,8 +250,8 @@ CAF_TEST(a recorded session cannot be played back) {
     x.dialing.hear(wire);
   }
   CAF_REQUIRE(x.is_open());
-  auto again = to->make(channel_side::accepting, raft_id{}, "");
-  channel_bytes plain, out;
+  auto again = to->make(layer_side::accepting, raft_id{}, "");
+  layer_bytes plain, out;
   CAF_CHECK(!again->receive(recorded, plain, out));
   CAF_CHECK(!again->is_open());
 }
@@ -266,7 +266,7 @@ CAF_TEST(a truncated stream yields only whole records) {
   x.run();
   CAF_CHECK_EQUAL(x.accepting.plain.size(), 2 * 16'384u);
   CAF_CHECK_EQUAL(x.accepting.error, "");
-  CAF_CHECK(x.accepting.channel->is_open());
+  CAF_CHECK(x.accepting.layer->is_open());
 }
 
 CAF_TEST(other protocols are rejected at once) {
@@ -284,18 +284,18 @@ CAF_TEST(other protocols are rejected at once) {
   }
 }
 
-CAF_TEST(a failed channel stays failed) {
+CAF_TEST(a failed layer stays failed) {
   auto x = pair();
   CAF_REQUIRE(x.open());
   x.dialing.out.assign(100, 'x');
   x.run();
   CAF_CHECK(!x.accepting.error.empty());
-  CAF_CHECK(!x.accepting.channel->is_open());
-  CAF_CHECK(!x.accepting.channel->peer().authenticated);
+  CAF_CHECK(!x.accepting.layer->is_open());
+  CAF_CHECK(!x.accepting.layer->peer().authenticated);
   x.dialing.say("still here");
-  channel_bytes plain, out;
-  CAF_CHECK(!x.accepting.channel->receive(x.dialing.out, plain, out));
-  CAF_CHECK(!x.accepting.channel->send(std::string{"me too"}, out));
+  layer_bytes plain, out;
+  CAF_CHECK(!x.accepting.layer->receive(x.dialing.out, plain, out));
+  CAF_CHECK(!x.accepting.layer->send(std::string{"me too"}, out));
   CAF_CHECK(plain.empty() && out.empty());
 }
 
@@ -360,7 +360,7 @@ CAF_TEST(a server that speaks TLS 1 point 2 at most is rejected) {
   peer.open();
   auto x = dialing_end();
   CAF_CHECK_NOT_EQUAL(peer.run(x), 1);
-  CAF_CHECK(!x.error.empty() || !x.channel->is_open());
+  CAF_CHECK(!x.error.empty() || !x.layer->is_open());
 }
 
 CAF_TEST(no session tickets are issued and no session is resumed) {
@@ -372,7 +372,7 @@ CAF_TEST(no session tickets are issued and no session is resumed) {
   auto* ssl = peer.open();
   auto x = accepting_end();
   CAF_CHECK_EQUAL(peer.run(x), 1);
-  CAF_REQUIRE(x.channel->is_open());
+  CAF_REQUIRE(x.layer->is_open());
   char buffer[10];
   CAF_CHECK(SSL_read(ssl, buffer, sizeof buffer) < 0);
   CAF_CHECK_EQUAL(SSL_SESSION_is_resumable(SSL_get_session(ssl)), 0);

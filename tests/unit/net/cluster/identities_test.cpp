@@ -49,8 +49,8 @@ struct outsider {
 };
 
 /// True if the Raft port of node 1 accepts `secret`.
-bool opens_raft_port(raft_cluster& nodes, const std::string& secret, net::channel_purpose purpose) {
-  auto self = purpose == net::channel_purpose::nodes ? outsider_id : raft_id{};
+bool opens_raft_port(raft_cluster& nodes, const std::string& secret, net::layer_purpose purpose) {
+  auto self = purpose == net::layer_purpose::nodes ? outsider_id : raft_id{};
   secret_socket x{nodes.raft_address(1), {purpose, self, raft_cluster::cluster_id(), secret, {}}, node_1};
   return x.is_open();
 }
@@ -58,8 +58,7 @@ bool opens_raft_port(raft_cluster& nodes, const std::string& secret, net::channe
 bool reaches_raft_port(raft_cluster& nodes, const security_config& security) {
   auto made = net::tls_factory::load(security, true);
   CAF_REQUIRE(made);
-  channel_socket x{nodes.raft_address(1),
-                   (*made)->make(net::channel_side::dialing, node_1, nodes.raft_address(1).host)};
+  layer_socket x{nodes.raft_address(1), (*made)->make(net::layer_side::dialing, node_1, nodes.raft_address(1).host)};
   return !x.receive(1).empty();
 }
 
@@ -115,10 +114,10 @@ CAF_TEST(a secret of clients opens the client port and not the one for nodes) {
   CAF_CHECK(client.reaches(nodes, knowing(secret_of_clients)));
   CAF_CHECK(client.reaches(nodes, knowing(next_secret_of_clients)));
   CAF_CHECK(!client.reaches(nodes, knowing(cluster_secret)));
-  for (auto purpose : {net::channel_purpose::nodes, net::channel_purpose::clients})
+  for (auto purpose : {net::layer_purpose::nodes, net::layer_purpose::clients})
     for (const auto& secret : {secret_of_clients, next_secret_of_clients})
       CAF_CHECK(!opens_raft_port(nodes, secret, purpose));
-  CAF_CHECK(opens_raft_port(nodes, cluster_secret, net::channel_purpose::nodes));
+  CAF_CHECK(opens_raft_port(nodes, cluster_secret, net::layer_purpose::nodes));
   CAF_CHECK(nodes.commit(5));
   CAF_CHECK_EQUAL(nodes.verdict(), "");
 }

@@ -40,7 +40,7 @@ int rejection_of(const std::string& host, std::map<std::string, std::string> hea
   try {
     check_access(head, route_of("GET", "/", {}), rules, proof);
     return 200;
-  } catch (const net::problem& why) {
+  } catch (const net::http_failure& why) {
     return why.http;
   }
 }

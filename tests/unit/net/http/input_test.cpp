@@ -21,7 +21,7 @@ int judge(std::string input) try {
   auto head = net::request_reader{}.read_head(input);
   net::check_body_size(head ? head->body_bytes : 0, body_max);
   return head ? 200 : 0;
-} catch (const net::problem& why) {
+} catch (const net::http_failure& why) {
   return why.http;
 }
 

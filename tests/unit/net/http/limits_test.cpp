@@ -189,8 +189,8 @@ CAF_TEST(unfinished handshakes are closed when they need too much memory) {
 }
 
 CAF_TEST(a client that has left costs no handshake and one that sends in parts gets it) {
-  struct gated_factory : net::channel_factory {
-    net::channel_ptr make(net::channel_side side, raft_id expected, const std::string& host) const override {
+  struct gated_factory : net::layer_factory {
+    net::layer_ptr make(net::layer_side side, raft_id expected, const std::string& host) const override {
       ++made;
       opened.wait_for(test::timeout);
       return real->make(side, expected, host);
@@ -200,7 +200,7 @@ CAF_TEST(a client that has left costs no handshake and one that sends in parts g
       return {};
     }
 
-    net::channel_factory_ptr real;
+    net::layer_factory_ptr real;
     std::shared_future<void> opened;
     mutable std::atomic<int> made{0};
   };
@@ -210,8 +210,8 @@ CAF_TEST(a client that has left costs no handshake and one that sends in parts g
   factory->real = net::tls_factory::load_for_http(tls.settings.security).value();
   factory->opened = gate.get_future().share();
   bare_port port{{}, factory};
-  net::channel_bytes hello;
-  CAF_REQUIRE(tls.dialing->make(net::channel_side::dialing, {}, "127.0.0.1")->start(hello));
+  net::layer_bytes hello;
+  CAF_REQUIRE(tls.dialing->make(net::layer_side::dialing, {}, "127.0.0.1")->start(hello));
   raw_http_client in_parts{port.port};
   in_parts.send({hello.begin(), hello.begin() + 9});
   CAF_REQUIRE(test::eventually([&] { return factory->made == 1; }));

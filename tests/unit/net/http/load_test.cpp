@@ -24,7 +24,7 @@ std::ptrdiff_t count_threads() {
   return std::distance(begin(all), end(all));
 }
 
-void hold(std::size_t count, const raft_config& settings, const net::channel_factory* tls) {
+void hold(std::size_t count, const raft_config& settings, const net::layer_factory* tls) {
   web_node node{settings};
   CAF_REQUIRE(node.is_up());
   auto threads = count_threads();
@@ -48,7 +48,7 @@ void hold(std::size_t count, const raft_config& settings, const net::channel_fac
   CAF_CHECK(std::ranges::all_of(all, [](raw_http_client& each) { return each.rest() == ""; }));
 }
 
-void probe(const web_node& node, const net::channel_factory* tls) {
+void probe(const web_node& node, const net::layer_factory* tls) {
   CAF_CHECK_EQUAL(raw_http_client(node.port, tls).ask("GET /livez").status, 200);
   CAF_CHECK(raw_http_client(node.port, tls).ask("GET /readyz").body.ends_with("ready\n"));
 }

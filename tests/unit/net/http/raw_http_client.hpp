@@ -46,7 +46,7 @@ inline std::string request_text(const std::string& line, const std::string& head
 /// Each function blocks for at most `test::timeout`.
 class raw_http_client {
 public:
-  explicit raw_http_client(std::uint16_t port, const net::channel_factory* tls = nullptr,
+  explicit raw_http_client(std::uint16_t port, const net::layer_factory* tls = nullptr,
                            const char* from = "127.0.0.1") {
     timeval timeout{test::timeout.count(), 0};
     for (auto option : {SO_RCVTIMEO, SO_SNDTIMEO})
@@ -63,8 +63,8 @@ public:
     std::ignore = ::connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof address);
     if (tls == nullptr)
       return;
-    tls_ = tls->make(net::channel_side::dialing, {}, "127.0.0.1");
-    net::channel_bytes hello;
+    tls_ = tls->make(net::layer_side::dialing, {}, "127.0.0.1");
+    net::layer_bytes hello;
     if (tls_->start(hello))
       send_raw({hello.data(), hello.size()});
   }
@@ -85,7 +85,7 @@ public:
     while (!tls_->is_open())
       if (!fill())
         return false;
-    net::channel_bytes wire;
+    net::layer_bytes wire;
     return tls_->send(text, wire) && send_raw({wire.data(), wire.size()});
   }
 
@@ -166,7 +166,7 @@ private:
     if (count <= 0)
       return false;
     std::span<const char> wire{buffer, static_cast<std::size_t>(count)};
-    net::channel_bytes plain, out;
+    net::layer_bytes plain, out;
     if (tls_ && !tls_->receive(wire, plain, out))
       return false;
     in_.append(tls_ ? plain.data() : wire.data(), tls_ ? plain.size() : wire.size());
@@ -183,7 +183,7 @@ private:
   }
 
   const int socket_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  net::channel_ptr tls_;
+  net::layer_ptr tls_;
   std::string in_;
   bool has_ended_ = false;
   bool was_reset_ = false;
@@ -205,7 +205,7 @@ struct tls_setting {
 
   test::temporary_directory directory;
   raft_config settings = raft_config::quick();
-  net::channel_factory_ptr dialing;
+  net::layer_factory_ptr dialing;
 };
 
 inline http_route route_of(std::string method, std::string path, decltype(http_route::handle) handle,
@@ -268,7 +268,7 @@ private:
 class bare_port {
 public:
   /// `sees` gets each target, on the I/O thread.
-  explicit bare_port(net::http_limits limits = {}, net::channel_factory_ptr tls = {},
+  explicit bare_port(net::http_limits limits = {}, net::layer_factory_ptr tls = {},
                      std::function<void(const std::string&)> sees = {}) {
     auto size = [](const http_request& request, const reply_ptr& reply) {
       reply->send({200, std::to_string(request.body.size())});

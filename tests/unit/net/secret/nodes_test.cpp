@@ -32,7 +32,7 @@ std::function<void(transport_context&)> with(const std::string& secret, const st
 }
 
 net::secret_settings settings_of(raft_id self, const std::string& secret = first_secret) {
-  return {net::channel_purpose::nodes, self, "test", secret, {}};
+  return {net::layer_purpose::nodes, self, "test", secret, {}};
 }
 
 net::socket_counters& counters(test_node& x) {
@@ -171,7 +171,7 @@ CAF_TEST(a member cannot impersonate another node) {
 
 CAF_TEST(a client does not get into the port for nodes) {
   auto settings = settings_of({});
-  settings.purpose = net::channel_purpose::clients;
+  settings.purpose = net::layer_purpose::clients;
   secret_socket socket{target(), settings};
   CAF_CHECK(!socket.is_open());
   CAF_CHECK(eventually([&] { return counters(two).auth_failures == 1; }));

@@ -13,7 +13,7 @@
 
 namespace kommander::net {
 
-struct outbox_limits {
+struct send_queue_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;   ///< Maximum size of a body.
   std::size_t message_bytes_max = std::size_t{6} << 20; ///< Larger messages are dropped.
   std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Capacity of the entry queue, and of the bulk queue.
@@ -32,9 +32,9 @@ struct outgoing_body {
 ///
 /// Large responses to calls are the exception. Readers can request them faster than any link carries them, so they wait
 /// in a *bulk* queue of their own, which takes turns with the entries.
-class outbox {
+class send_queue {
 public:
-  explicit outbox(const outbox_limits& limits) noexcept : limits_{limits} {
+  explicit send_queue(const send_queue_limits& limits) noexcept : limits_{limits} {
     // nop
   }
 
@@ -92,7 +92,7 @@ private:
   std::string encode_batch(bool entries);
   outgoing_body take_fragment();
 
-  outbox_limits limits_;
+  send_queue_limits limits_;
   std::size_t body_bytes_max_ = 0; ///< Size limit for the current call of `next`.
   std::uint64_t sent_bytes_ = 0;   ///< Total size of all bodies sent.
   retransmit_filter retransmits_;

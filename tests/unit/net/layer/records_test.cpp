@@ -13,14 +13,14 @@ namespace {
 const key_array key{1, 2, 3};
 
 std::string write(record_writer& from, std::string_view plain) {
-  channel_bytes out;
+  layer_bytes out;
   CAF_REQUIRE(from.write(plain, out).ok());
   return {out.begin(), out.end()};
 }
 
 /// Returns the content that `reader` decodes from `wire`, or a dash.
 std::string read(record_reader& reader, std::string_view wire) {
-  channel_bytes plain;
+  layer_bytes plain;
   if (!reader.read(wire, plain))
     return "-";
   return {plain.begin(), plain.end()};
@@ -79,7 +79,7 @@ CAF_TEST(records with another key are rejected) {
   record_reader reader{key_array{3, 2, 1}};
   CAF_CHECK_EQUAL(read(reader, write(writer, "x")), "-");
   record_writer without;
-  channel_bytes out;
+  layer_bytes out;
   CAF_CHECK(!without.write("x", out).ok());
 }
 

@@ -1,4 +1,4 @@
-#include "net/link/outbox.hpp"
+#include "net/link/send_queue.hpp"
 
 #include "net/codec/message_codec.hpp"
 
@@ -11,14 +11,14 @@ constexpr std::size_t bulk_response_bytes = std::size_t{64} << 10;
 
 } // namespace
 
-outbox::message_queue& outbox::queue_for(const raft_message& message) {
+send_queue::message_queue& send_queue::queue_for(const raft_message& message) {
   if (const auto* response = std::get_if<node_response>(&message.body))
     return response->body.size() >= bulk_response_bytes ? bulk_ : entries_;
   // An empty append still names the preceding entry. If it overtook that entry, the follower would reject it.
   return message.is_control() && !std::holds_alternative<append_request>(message.body) ? control_ : entries_;
 }
 
-void outbox::push(raft_message&& message) {
+void send_queue::push(raft_message&& message) {
   auto weight = message.weight();
   auto& queue = queue_for(message);
   auto bytes_max = &queue == &control_ ? limits_.control_bytes_max : limits_.queue_bytes_max;
@@ -31,7 +31,7 @@ void outbox::push(raft_message&& message) {
   queue.messages.push_back({++last_enqueue_sequence_, weight, std::move(message)});
 }
 
-std::optional<outgoing_body> outbox::next(bool entries, bool control, std::size_t body_bytes) {
+std::optional<outgoing_body> send_queue::next(bool entries, bool control, std::size_t body_bytes) {
   body_bytes_max_ = std::min(body_bytes, limits_.frame_bytes_max);
   entries = entries && control;
   if (!fragmented_body_.empty() && (control_.empty() || !control))
@@ -49,7 +49,7 @@ std::optional<outgoing_body> outbox::next(bool entries, bool control, std::size_
   return take_fragment();
 }
 
-void outbox::clear() {
+void send_queue::clear() {
   dropped_messages_ += fragmented_body_.empty() ? 0 : 1;
   for (auto* queue : {&entries_, &bulk_, &control_}) {
     dropped_messages_ += queue->messages.size();
@@ -62,7 +62,7 @@ void outbox::clear() {
 }
 
 /// Returns the queue with the older message, or the control queue if the backlog exceeds one body.
-outbox::message_queue* outbox::pick_queue(bool entries) {
+send_queue::message_queue* send_queue::pick_queue(bool entries) {
   auto is_turn_of_bulk = !bulk_.empty() && (entries_.empty() || entry_credit_ == 0);
   auto& data = is_turn_of_bulk ? bulk_ : entries_;
   if (!entries || data.empty())
@@ -74,7 +74,7 @@ outbox::message_queue* outbox::pick_queue(bool entries) {
 }
 
 /// Encodes as many messages as fit into one body. A message that is too large for a body is encoded alone.
-std::string outbox::encode_batch(bool entries) {
+std::string send_queue::encode_batch(bool entries) {
   std::string body;
   body.reserve(std::min(body_bytes_max_, control_.weight + (entries ? entries_.weight + bulk_.weight : 0) + 1));
   std::size_t count = 0;
@@ -95,7 +95,7 @@ std::string outbox::encode_batch(bool entries) {
   return body;
 }
 
-outgoing_body outbox::take_fragment() {
+outgoing_body send_queue::take_fragment() {
   auto n = std::min(body_bytes_max_, fragmented_body_.size() - fragment_offset_);
   sent_bytes_ += n;
   outgoing_body part{fragmented_body_.substr(fragment_offset_, n), fragment_offset_, fragmented_body_.size()};

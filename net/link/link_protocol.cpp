@@ -1,10 +1,10 @@
-#include "net/link/session.hpp"
+#include "net/link/link_protocol.hpp"
 
 #include "net/codec/message_codec.hpp"
 
 namespace kommander::net {
 
-link_session::link_session(std::string cluster, raft_id self, raft_id peer, const session_limits& limits)
+link_protocol::link_protocol(std::string cluster, raft_id self, raft_id peer, const link_protocol_limits& limits)
   : cluster_{std::move(cluster)},
     self_{self},
     peer_{peer},
@@ -12,7 +12,7 @@ link_session::link_session(std::string cluster, raft_id self, raft_id peer, cons
   // nop
 }
 
-void link_session::begin(std::uint64_t epoch) {
+void link_protocol::begin(std::uint64_t epoch) {
   epoch_ = epoch;
   sent_frames_ = 0;
   sent_bytes_ = 0;
@@ -23,7 +23,7 @@ void link_session::begin(std::uint64_t epoch) {
   reassembly_buffer_ = {};
 }
 
-frame link_session::make_frame(frame_kind kind, outgoing_body content) {
+frame link_protocol::make_frame(frame_kind kind, outgoing_body content) {
   frame next;
   next.cluster = cluster_;
   next.sender = self_;
@@ -40,7 +40,7 @@ frame link_session::make_frame(frame_kind kind, outgoing_body content) {
   return next;
 }
 
-frame_verdict link_session::receive(const frame& received, std::vector<raft_message>& out) {
+frame_verdict link_protocol::receive(const frame& received, std::vector<raft_message>& out) {
   if (received.epoch != epoch_ || received.sequence <= received_frames_)
     return frame_verdict::ignored;
   if (received.sequence != received_frames_ + 1)
@@ -62,7 +62,7 @@ frame_verdict link_session::receive(const frame& received, std::vector<raft_mess
   }
 }
 
-frame_verdict link_session::receive_body(const bytes& body, std::vector<raft_message>& out) {
+frame_verdict link_protocol::receive_body(const bytes& body, std::vector<raft_message>& out) {
   auto messages = decode_messages(body, from_, to_, &body_budget_);
   if (!messages.ok())
     return reject(messages.error().message);
@@ -73,7 +73,7 @@ frame_verdict link_session::receive_body(const bytes& body, std::vector<raft_mes
   return frame_verdict::accepted;
 }
 
-frame_verdict link_session::receive_fragment(const frame& part, std::vector<raft_message>& out) {
+frame_verdict link_protocol::receive_fragment(const frame& part, std::vector<raft_message>& out) {
   if (part.fragment_total > limits_.message_bytes_max)
     return reject("a message has " + std::to_string(part.fragment_total) + " bytes, but the maximum is "
                   + std::to_string(limits_.message_bytes_max));
@@ -88,7 +88,7 @@ frame_verdict link_session::receive_fragment(const frame& part, std::vector<raft
   return receive_body(whole, out);
 }
 
-frame_verdict link_session::reject(std::string reason) {
+frame_verdict link_protocol::reject(std::string reason) {
   violation_ = std::move(reason);
   return frame_verdict::violation;
 }

@@ -1,4 +1,4 @@
-#include "net/security/tls_channel.hpp"
+#include "net/security/tls_layer.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,8 +15,8 @@ constexpr std::size_t tls_record_bytes_max = SSL3_RT_MAX_PLAIN_LENGTH;
 constexpr std::string_view binding_label = "EXPORTER-Channel-Binding";
 constexpr std::size_t binding_bytes = 32;
 
-tls_channel::wire_buffers& buffers_of(BIO* bio) {
-  return *static_cast<tls_channel::wire_buffers*>(BIO_get_data(bio));
+tls_layer::wire_buffers& buffers_of(BIO* bio) {
+  return *static_cast<tls_layer::wire_buffers*>(BIO_get_data(bio));
 }
 
 int bio_read_callback(BIO* bio, char* to, int requested) {
@@ -60,7 +60,7 @@ bio_method_ptr make_bio_method() {
   return method;
 }
 
-bio_ptr make_buffer_bio(tls_channel::wire_buffers& ends) {
+bio_ptr make_buffer_bio(tls_layer::wire_buffers& ends) {
   static const auto method = make_bio_method();
   bio_ptr wire{method ? BIO_new(method.get()) : nullptr};
   if (wire) {
@@ -72,26 +72,26 @@ bio_ptr make_buffer_bio(tls_channel::wire_buffers& ends) {
 
 } // namespace
 
-tls_channel::tls_channel(tls_context_ptr context, channel_side side, raft_id expected, const std::string& host)
+tls_layer::tls_layer(tls_context_ptr context, layer_side side, raft_id expected, const std::string& host)
   : context_{std::move(context)},
     side_{side},
     verifier_{context_->rules(), side, expected} {
   ERR_clear_error();
-  if (side == channel_side::accepting && !context_->has_certificate())
+  if (side == layer_side::accepting && !context_->has_certificate())
     failure_ =
       failure{status::errored, "TLS: certificate_file is not set, but accepting connections requires a certificate"};
   else if (!prepare(host) && !failure_)
     failure_ = failure{status::errored, "TLS: cannot set up a connection: " + take_openssl_reason()};
 }
 
-bool tls_channel::prepare(const std::string& host) {
+bool tls_layer::prepare(const std::string& host) {
   ssl_.reset(SSL_new(context_->get()));
   auto wire = ssl_ ? make_buffer_bio(wire_) : nullptr;
   if (!wire || SSL_set_app_data(ssl_.get(), &verifier_) != 1)
     return false;
   auto* bio = wire.release();
   SSL_set_bio(ssl_.get(), bio, bio); // takes ownership
-  if (side_ == channel_side::dialing) {
+  if (side_ == layer_side::dialing) {
     SSL_set_connect_state(ssl_.get());
     SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
     if (auto good = expect_host(context_->rules(), *SSL_get0_param(ssl_.get()), host); !good)
@@ -109,7 +109,7 @@ bool tls_channel::prepare(const std::string& host) {
 
 /// Runs `action` while OpenSSL may write to `out`.
 template <class Action>
-failure_or<done> tls_channel::guarded(channel_bytes& out, Action action) {
+failure_or<done> tls_layer::guarded(layer_bytes& out, Action action) {
   if (failure_)
     return *failure_;
   auto size_before = out.size();
@@ -126,14 +126,14 @@ failure_or<done> tls_channel::guarded(channel_bytes& out, Action action) {
   return good;
 }
 
-failure_or<done> tls_channel::start(channel_bytes& out) {
+failure_or<done> tls_layer::start(layer_bytes& out) {
   return guarded(out, [this]() -> failure_or<done> {
     std::span<const char> nothing;
-    return side_ == channel_side::dialing ? advance_handshake(nothing) : done{};
+    return side_ == layer_side::dialing ? advance_handshake(nothing) : done{};
   });
 }
 
-failure_or<done> tls_channel::receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) {
+failure_or<done> tls_layer::receive(std::span<const char> wire, layer_bytes& plain, layer_bytes& out) {
   return guarded(out, [&]() -> failure_or<done> {
     if (!open_)
       if (auto good = advance_handshake(wire); !good || !open_)
@@ -143,7 +143,7 @@ failure_or<done> tls_channel::receive(std::span<const char> wire, channel_bytes&
   });
 }
 
-failure_or<done> tls_channel::send(std::span<const char> plain, channel_bytes& out) {
+failure_or<done> tls_layer::send(std::span<const char> plain, layer_bytes& out) {
   return guarded(out, [&]() -> failure_or<done> {
     if (!open_)
       return failure{status::errored, "TLS: data cannot be sent before the connection is open"};
@@ -158,12 +158,12 @@ failure_or<done> tls_channel::send(std::span<const char> plain, channel_bytes& o
   });
 }
 
-const channel_peer& tls_channel::peer() const noexcept {
-  static const channel_peer unknown;
+const layer_peer& tls_layer::peer() const noexcept {
+  static const layer_peer unknown;
   return open_ ? verifier_.peer() : unknown;
 }
 
-std::string tls_channel::binding() const {
+std::string tls_layer::binding() const {
   std::string out(binding_bytes, '\0');
   ERR_clear_error();
   if (!open_
@@ -176,7 +176,7 @@ std::string tls_channel::binding() const {
 }
 
 /// Advances the handshake, consuming its bytes from the front of `wire`.
-failure_or<done> tls_channel::advance_handshake(std::span<const char>& wire) {
+failure_or<done> tls_layer::advance_handshake(std::span<const char>& wire) {
   auto offered = wire.first(std::min(wire.size(), tls_handshake_bytes_max - handshake_bytes_));
   wire_.in = offered;
   auto code = SSL_do_handshake(ssl_.get());
@@ -193,9 +193,9 @@ failure_or<done> tls_channel::advance_handshake(std::span<const char>& wire) {
 }
 
 /// Double-checks that OpenSSL has verified everything that the rules require.
-failure_or<done> tls_channel::finish_handshake() {
+failure_or<done> tls_layer::finish_handshake() {
   const auto& rules = context_->rules();
-  auto must_authenticate = side_ == channel_side::dialing ? !rules.insecure : rules.require_client_certificate;
+  auto must_authenticate = side_ == layer_side::dialing ? !rules.insecure : rules.require_client_certificate;
   if (SSL_version(ssl_.get()) != TLS1_3_VERSION || SSL_session_reused(ssl_.get()) != 0
       || (must_authenticate && !verifier_.peer().authenticated))
     return failure{status::unauthorized, "TLS: the peer is not authenticated"};
@@ -203,7 +203,7 @@ failure_or<done> tls_channel::finish_handshake() {
   return done{};
 }
 
-failure_or<done> tls_channel::read_plain(channel_bytes& plain) {
+failure_or<done> tls_layer::read_plain(layer_bytes& plain) {
   std::array<char, tls_record_bytes_max> buffer;
   for (;;) {
     std::size_t n = 0;
@@ -214,7 +214,7 @@ failure_or<done> tls_channel::read_plain(channel_bytes& plain) {
   }
 }
 
-failure tls_channel::rejection(int openssl_result) const {
+failure tls_layer::rejection(int openssl_result) const {
   auto code = open_ ? status::errored : status::unauthorized;
   if (!verifier_.rejection().empty())
     return {code, "TLS: " + verifier_.rejection()};

@@ -31,7 +31,7 @@ struct scope_change {
 struct stop_workers {};
 
 /// Timer message. Not scheduled while all workers are healthy and idle.
-struct supervisor_tick {};
+struct worker_manager_tick {};
 
 struct get_worker_problems {};
 
@@ -45,11 +45,11 @@ struct local_worker_request {
   worker_request request;
 };
 
-using supervisor_actor =
+using worker_manager_actor =
   cafx::typed<worker_result(local_worker_request), void(registration_change), void(scope_change), void(stop_workers),
-              worker_problem_list(get_worker_problems), void(supervisor_tick)>;
+              worker_problem_list(get_worker_problems), void(worker_manager_tick)>;
 
-struct supervisor_parts {
+struct worker_manager_parts {
   caf::weak_actor_ptr node; ///< A `raft_actor`. Weak, because it owns this actor.
   log_actor forwarder;      ///< Retries the requests whose worker is not running.
   node_info self;           ///< This node, reported as the leader in results.
@@ -59,7 +59,7 @@ struct supervisor_parts {
 };
 
 /// An exit message stops the actor, which then fails all pending requests and kills all workers.
-supervisor_actor spawn_supervisor(caf::actor_system& system, supervisor_parts parts);
+worker_manager_actor spawn_worker_manager(caf::actor_system& system, worker_manager_parts parts);
 
 } // namespace kommander
 
@@ -67,6 +67,6 @@ KOMMANDER_LOCAL_MESSAGE(20'323, kommander::local_worker_request)
 KOMMANDER_LOCAL_MESSAGE(20'722, kommander::registration_change)
 KOMMANDER_LOCAL_MESSAGE(20'723, kommander::scope_change)
 KOMMANDER_LOCAL_MESSAGE(20'724, kommander::stop_workers)
-KOMMANDER_LOCAL_MESSAGE(20'725, kommander::supervisor_tick)
+KOMMANDER_LOCAL_MESSAGE(20'725, kommander::worker_manager_tick)
 KOMMANDER_LOCAL_MESSAGE(20'726, kommander::get_worker_problems)
 KOMMANDER_LOCAL_MESSAGE(20'727, kommander::worker_problem_list)

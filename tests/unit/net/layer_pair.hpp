@@ -1,4 +1,4 @@
-/// Two channels back to back, as if a socket were between them.
+/// Two layers back to back, as if a socket were between them.
 #pragma once
 
 #include <algorithm>
@@ -6,45 +6,45 @@
 #include <string>
 #include <string_view>
 
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::test {
 
-using net::channel_bytes;
-using net::channel_side;
+using net::layer_bytes;
+using net::layer_side;
 
-inline std::string text_of(const channel_bytes& x) {
+inline std::string text_of(const layer_bytes& x) {
   return {x.begin(), x.end()};
 }
 
 /// One side, with its output, its decoded input, and its error.
-struct channel_end {
-  net::channel_ptr channel;
-  channel_bytes out;   ///< Bytes on their way to the other side.
-  channel_bytes plain; ///< Decoded data from the other side.
-  std::string error;   ///< Error of the channel. Empty: none.
+struct layer_end {
+  net::layer_ptr layer;
+  layer_bytes out;   ///< Bytes on their way to the other side.
+  layer_bytes plain; ///< Decoded data from the other side.
+  std::string error; ///< Error of the layer. Empty: none.
 
-  channel_end() = default;
+  layer_end() = default;
 
   /// Starts `x`.
-  explicit channel_end(net::channel_ptr x) : channel{std::move(x)} {
+  explicit layer_end(net::layer_ptr x) : layer{std::move(x)} {
     start();
   }
 
   bool start() {
-    return note(channel->start(out));
+    return note(layer->start(out));
   }
 
   bool hear(std::string_view wire) {
-    return note(channel->receive({wire.data(), wire.size()}, plain, out));
+    return note(layer->receive({wire.data(), wire.size()}, plain, out));
   }
 
-  bool hear(const channel_bytes& wire) {
+  bool hear(const layer_bytes& wire) {
     return hear(std::string_view{wire.data(), wire.size()});
   }
 
   bool say(std::string_view x) {
-    return note(channel->send({x.data(), x.size()}, out));
+    return note(layer->send({x.data(), x.size()}, out));
   }
 
   /// Returns the unsent bytes, and removes them.
@@ -55,7 +55,7 @@ struct channel_end {
   }
 
   [[nodiscard]] bool is_open() const {
-    return channel->is_open();
+    return layer->is_open();
   }
 
 private:
@@ -66,14 +66,14 @@ private:
   }
 };
 
-struct channel_pair {
-  channel_end dialing;
-  channel_end accepting;
+struct layer_pair {
+  layer_end dialing;
+  layer_end accepting;
   /// Returns the number of waiting bytes to deliver at once.
   std::function<std::size_t(std::size_t)> slice = [](std::size_t n) { return n; };
 
   /// May change the sent bytes, like an attacker in the middle.
-  std::function<void(channel_bytes&)> change = [](channel_bytes&) {};
+  std::function<void(layer_bytes&)> change = [](layer_bytes&) {};
 
   void start() {
     dialing.start();
@@ -101,7 +101,7 @@ struct channel_pair {
   }
 
   /// The same with ends that the caller owns. Returns false if one has rejected its input.
-  bool run(channel_end& x, channel_end& y) const {
+  bool run(layer_end& x, layer_end& y) const {
     while (!x.out.empty() || !y.out.empty())
       if (!deliver(x, y) || !deliver(y, x))
         return false;
@@ -109,7 +109,7 @@ struct channel_pair {
   }
 
 private:
-  bool deliver(channel_end& from, channel_end& to) const {
+  bool deliver(layer_end& from, layer_end& to) const {
     auto wire = std::move(from.out);
     from.out.clear();
     if (!wire.empty())
@@ -125,8 +125,8 @@ private:
 };
 
 /// Moves bytes in both directions until neither side sends any. Returns false if one has rejected its input.
-inline bool talk(channel_end& dialing, channel_end& accepting) {
-  return channel_pair{}.run(dialing, accepting);
+inline bool talk(layer_end& dialing, layer_end& accepting) {
+  return layer_pair{}.run(dialing, accepting);
 }
 
 } // namespace kommander::test

@@ -70,9 +70,9 @@ inline constexpr std::chrono::milliseconds rpc_timeout{2000};
 inline constexpr std::chrono::milliseconds retry_delay{200};
 
 /// Connections to the nodes of a cluster. Thread-safe.
-class session {
+class cluster_connection {
 public:
-  explicit session(connection_options connection);
+  explicit cluster_connection(connection_options connection);
 
   // -- nodes ----------------------------------------------------------------------------------------------------------
 
@@ -127,7 +127,7 @@ public:
 
   // -- keys -----------------------------------------------------------------------------------------------------------
 
-  /// Spawns a client for all known client ports. Send it an exit message before the session ends. Throws
+  /// Spawns a client for all known client ports. Send it an exit message before the connection ends. Throws
   /// `command_exit`.
   kommander::client_actor start_client();
 
@@ -167,8 +167,9 @@ private:
 // -- implementation ---------------------------------------------------------------------------------------------------
 
 template <class Request>
-kommander::failure_or<kommander::response_of<Request>> session::ask(const kommander::raft_actor& node, Request request,
-                                                                    std::chrono::milliseconds timeout) {
+kommander::failure_or<kommander::response_of<Request>> cluster_connection::ask(const kommander::raft_actor& node,
+                                                                               Request request,
+                                                                               std::chrono::milliseconds timeout) {
   auto response = kommander::call_unchecked(node, std::move(request), timeout);
   auto cause = response ? kommander::failure_of(*response) : response.error();
   if (cause.code == kommander::status::unauthorized)
@@ -177,7 +178,7 @@ kommander::failure_or<kommander::response_of<Request>> session::ask(const komman
 }
 
 template <class Request>
-kommander::response_of<Request> session::read(const Request& request, std::chrono::milliseconds timeout) {
+kommander::response_of<Request> cluster_connection::read(const Request& request, std::chrono::milliseconds timeout) {
   kommander::failure cause;
   for (auto attempts = attempts_max(); attempts > 0; --attempts) {
     auto node = any_node();

@@ -1,4 +1,4 @@
-#include "session.hpp"
+#include "cluster_connection.hpp"
 
 #include "output.hpp"
 
@@ -56,18 +56,20 @@ std::string reason_of(const failure& cause) {
   return delay > 0 ? reason + " (retry_after: " + std::to_string(delay) + " ms)" : reason;
 }
 
-session::config::config() {
+cluster_connection::config::config() {
   load<caf::io::middleman>();
   setup(*this);
 }
 
-session::session(connection_options connection) : options_{std::move(connection)}, known_{options_.nodes} {
+cluster_connection::cluster_connection(connection_options connection)
+  : options_{std::move(connection)},
+    known_{options_.nodes} {
   // nop
 }
 
 // -- nodes ----------------------------------------------------------------------------------------------------------
 
-failure_or<raft_actor> session::connect_to(const endpoint& address) {
+failure_or<raft_actor> cluster_connection::connect_to(const endpoint& address) {
   {
     std::lock_guard lock{mutex_};
     if (auto found = connections_.find(address); found != connections_.end())
@@ -81,7 +83,7 @@ failure_or<raft_actor> session::connect_to(const endpoint& address) {
 }
 
 /// Another cluster may have taken over a member's address, as in a restore drill.
-failure_or<raft_actor> session::connect_within_cluster(const endpoint& address) {
+failure_or<raft_actor> cluster_connection::connect_within_cluster(const endpoint& address) {
   auto node = connect_to(address);
   std::unique_lock lock{mutex_};
   if (!node || verified_.contains(address))
@@ -102,13 +104,13 @@ failure_or<raft_actor> session::connect_within_cluster(const endpoint& address) 
   return node;
 }
 
-bool session::has_failed(const raft_actor& node) {
+bool cluster_connection::has_failed(const raft_actor& node) {
   auto replica = ask(node, get_partition_status{system_partition});
   return replica && replica->code == status::success && replica->role == raft_role::failed;
 }
 
 /// A departed or failed node keeps its last roster and map. It is checked once, and still supplies the others' ports.
-bool session::is_stale(const endpoint& address, const raft_actor& node) {
+bool cluster_connection::is_stale(const endpoint& address, const raft_actor& node) {
   {
     std::lock_guard lock{mutex_};
     if (auto found = stale_.find(address); found != stale_.end())
@@ -126,13 +128,13 @@ bool session::is_stale(const endpoint& address, const raft_actor& node) {
   return stale_[address] = stale;
 }
 
-std::optional<endpoint> session::next_untried(const std::set<endpoint>& tried) {
+std::optional<endpoint> cluster_connection::next_untried(const std::set<endpoint>& tried) {
   std::lock_guard lock{mutex_};
   auto found = std::ranges::find_if(known_, [&](const endpoint& address) { return !tried.contains(address); });
   return found != known_.end() ? std::optional{*found} : std::nullopt;
 }
 
-raft_actor session::any_node() {
+raft_actor cluster_connection::any_node() {
   std::string reasons;
   std::set<endpoint> tried;
   raft_actor stale_node;
@@ -167,7 +169,7 @@ raft_actor session::any_node() {
                        + reasons};
 }
 
-endpoint session::client_port_of(raft_id id) {
+endpoint cluster_connection::client_port_of(raft_id id) {
   std::lock_guard lock{mutex_};
   if (const auto* member = members_.roster.find(id); member != nullptr && member->client.port != 0)
     return member->client;
@@ -175,7 +177,7 @@ endpoint session::client_port_of(raft_id id) {
   return found != reached_.end() ? found->second : endpoint{};
 }
 
-bool session::awaits_port_of(raft_id id) {
+bool cluster_connection::awaits_port_of(raft_id id) {
   auto now = std::chrono::steady_clock::now();
   std::lock_guard lock{mutex_};
   if (!port_deadline_)
@@ -183,7 +185,7 @@ bool session::awaits_port_of(raft_id id) {
   return now < *port_deadline_ && members_.roster.find(id) != nullptr && std::ranges::count(members_.dead, id) == 0;
 }
 
-failure_or<raft_actor> session::node(raft_id id) {
+failure_or<raft_actor> cluster_connection::node(raft_id id) {
   while (client_port_of(id).port == 0 && awaits_port_of(id)) {
     std::this_thread::sleep_for(retry_delay);
     members();
@@ -191,21 +193,21 @@ failure_or<raft_actor> session::node(raft_id id) {
   return node_if_known(id);
 }
 
-failure_or<raft_actor> session::node_if_known(raft_id id) {
+failure_or<raft_actor> cluster_connection::node_if_known(raft_id id) {
   auto address = client_port_of(id);
   if (address.port == 0)
     return failure{status::errored, "the client port of " + name_of(id) + " is not known. Start it with --client-port"};
   return connect_within_cluster(address);
 }
 
-raft_actor session::connected_node(raft_id id) {
+raft_actor cluster_connection::connected_node(raft_id id) {
   auto address = client_port_of(id);
   std::lock_guard lock{mutex_};
   auto found = connections_.find(address);
   return found != connections_.end() ? found->second : raft_actor{};
 }
 
-void session::forget(const raft_actor& node) {
+void cluster_connection::forget(const raft_actor& node) {
   std::lock_guard lock{mutex_};
   for (const auto& [address, connected] : connections_)
     if (connected == node) {
@@ -218,14 +220,14 @@ void session::forget(const raft_actor& node) {
     }
 }
 
-std::size_t session::attempts_max() {
+std::size_t cluster_connection::attempts_max() {
   std::lock_guard lock{mutex_};
   return known_.size() + 1;
 }
 
 // -- members --------------------------------------------------------------------------------------------------------
 
-membership session::members() {
+membership cluster_connection::members() {
   auto view = read(get_membership{});
   for (auto others = attempts_max(); !view.roster.version && others > 1; --others) {
     forget(any_node()); // it has no cluster yet, but another node may
@@ -237,7 +239,7 @@ membership session::members() {
   return view;
 }
 
-void session::prefer_newest_roster() {
+void cluster_connection::prefer_newest_roster() {
   auto newest = members();
   auto view_at = [this](const endpoint& address) -> failure_or<membership> {
     auto node = connect_within_cluster(address);
@@ -261,7 +263,7 @@ void session::prefer_newest_roster() {
   }
 }
 
-void session::update_members(const membership& view) {
+void cluster_connection::update_members(const membership& view) {
   std::lock_guard lock{mutex_};
   members_ = view;
   for (const auto& member : view.roster.members)
@@ -269,7 +271,7 @@ void session::update_members(const membership& view) {
       known_.push_back(member.client);
 }
 
-member_info session::find_member(const std::string& text) {
+member_info cluster_connection::find_member(const std::string& text) {
   auto roster = members().roster;
   if (std::ranges::count(roster.members, text, &member_info::name) > 1)
     throw rejection("several members are called \"" + text + "\". Use the id from: kommanderctl member list --json");
@@ -285,7 +287,7 @@ member_info session::find_member(const std::string& text) {
   throw rejection("\"" + text + "\" is not a member of the cluster. The members are: " + join(names, ", "));
 }
 
-std::string session::name_of(raft_id id) {
+std::string cluster_connection::name_of(raft_id id) {
   std::lock_guard lock{mutex_};
   const auto* member = members_.roster.find(id);
   return member != nullptr && !member->name.empty() ? member->name : to_string(id);
@@ -293,7 +295,7 @@ std::string session::name_of(raft_id id) {
 
 // -- keys -----------------------------------------------------------------------------------------------------------
 
-client_actor session::start_client() {
+client_actor cluster_connection::start_client() {
   client_config settings{.nodes = {}, .security = options_.security, .connect_timeout = rpc_timeout};
   std::lock_guard lock{mutex_};
   settings.random_cluster_id = cluster_id_;

@@ -1,9 +1,9 @@
 /// The handshake of the shared secret, and attacks on it.
-#define CAF_SUITE net_secret_channel
+#define CAF_SUITE net_secret_layer
 
 #include "net/security/greeting.hpp"
 #include "net/security/records.hpp"
-#include "tests/unit/net/channel/secret_ends.hpp"
+#include "tests/unit/net/layer/secret_ends.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -17,8 +17,8 @@ constexpr auto not_known = "it does not know the secret of this cluster";
 
 /// Two open ends, and the messages of their handshake.
 struct open_pair {
-  channel_end dialing = dialing_end(settings_of(1));
-  channel_end accepting = accepting_end(settings_of(2));
+  layer_end dialing = dialing_end(settings_of(1));
+  layer_end accepting = accepting_end(settings_of(2));
   std::vector<std::string> said; ///< Four messages.
 
   open_pair() {
@@ -33,8 +33,8 @@ struct open_pair {
   }
 };
 
-/// Returns the error of the dialing end or else of the accepting one; "none" if the channel opens.
-std::string obstacle(channel_end dialing, channel_end accepting) {
+/// Returns the error of the dialing end or else of the accepting one; "none" if the layer opens.
+std::string obstacle(layer_end dialing, layer_end accepting) {
   talk(dialing, accepting);
   if (!accepting.error.empty() || !dialing.error.empty())
     return accepting.error.empty() ? dialing.error : accepting.error;
@@ -50,9 +50,9 @@ CAF_TEST(two nodes with the same secret authenticate each other) {
   CAF_CHECK(!accepting.say("too early"));
   CAF_REQUIRE(talk(dialing, accepting));
   CAF_REQUIRE(dialing.is_open() && accepting.is_open());
-  CAF_CHECK(dialing.channel->peer().authenticated && !dialing.channel->peer().client);
-  CAF_CHECK(dialing.channel->peer().node == raft_id{2});
-  CAF_CHECK(accepting.channel->peer().node == raft_id{1});
+  CAF_CHECK(dialing.layer->peer().authenticated && !dialing.layer->peer().client);
+  CAF_CHECK(dialing.layer->peer().node == raft_id{2});
+  CAF_CHECK(accepting.layer->peer().node == raft_id{1});
   CAF_CHECK(dialing.say("hello"));
   CAF_CHECK(accepting.say("and welcome"));
   CAF_CHECK(talk(dialing, accepting));
@@ -64,7 +64,7 @@ CAF_TEST(bytes may come one by one or all at once) {
   open_pair whole;
   auto dialing = dialing_end(settings_of(1));
   auto accepting = accepting_end(settings_of(2));
-  auto drip = [](channel_end& from, channel_end& to) {
+  auto drip = [](layer_end& from, layer_end& to) {
     for (auto c : from.take())
       CAF_REQUIRE(to.hear({&c, 1}));
   };
@@ -154,7 +154,7 @@ CAF_TEST(a reflected handshake message is rejected) {
   // A greeting that returns to its sender is rejected, even if it claims the other side: its number is the same.
   auto again = dialing_end(settings_of(1), 0);
   auto dressed = *decode_greeting(std::string_view{again.take()}.substr(greeting_head_bytes));
-  dressed.side = channel_side::accepting;
+  dressed.side = layer_side::accepting;
   dressed.from = raft_id{2};
   dressed.to = raft_id{1};
   CAF_CHECK(!again.hear(encode_greeting(dressed)));
@@ -219,15 +219,15 @@ CAF_TEST(each node must be the dialed one and never this node) {
 
 CAF_TEST(clients and nodes have ports of their own) {
   auto client = settings_of(0);
-  client.purpose = channel_purpose::clients;
+  client.purpose = layer_purpose::clients;
   auto port = settings_of(2);
-  port.purpose = channel_purpose::clients;
+  port.purpose = layer_purpose::clients;
   auto dialing = dialing_end(client, 0);
   auto accepting = accepting_end(port);
   CAF_REQUIRE(talk(dialing, accepting));
-  CAF_CHECK(accepting.channel->peer().authenticated && accepting.channel->peer().client);
-  CAF_CHECK(!accepting.channel->peer().node);
-  CAF_CHECK(dialing.channel->peer().node == raft_id{2} && !dialing.channel->peer().client);
+  CAF_CHECK(accepting.layer->peer().authenticated && accepting.layer->peer().client);
+  CAF_CHECK(!accepting.layer->peer().node);
+  CAF_CHECK(dialing.layer->peer().node == raft_id{2} && !dialing.layer->peer().client);
   CAF_CHECK_EQUAL(obstacle(dialing_end(client, 0), accepting_end(settings_of(2))),
                   "clients and nodes use different ports: this one is for nodes");
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1), 0), accepting_end(port)),
@@ -261,7 +261,7 @@ CAF_TEST(another protocol is rejected at its first byte) {
   auto plain = accepting_end(settings_of(2));
   CAF_CHECK(!plain.hear(std::string(1, '\x02')));
   CAF_CHECK_EQUAL(plain.error, "it does not begin with a greeting: check that it uses a shared secret");
-  CAF_CHECK(!plain.hear("KmS1")); // a failed channel accepts no further input
+  CAF_CHECK(!plain.hear("KmS1")); // a failed layer accepts no further input
   auto tls = accepting_end(settings_of(2));
   CAF_CHECK(!tls.hear("\x16\x03\x01"));
   CAF_CHECK_EQUAL(tls.error, "it begins with TLS, but this node expects a shared secret without TLS");

@@ -1,33 +1,33 @@
-/// TCP connection that a test uses through a channel of its own.
+/// TCP connection that a test uses through a layer of its own.
 #pragma once
 
 #include <algorithm>
 #include <string>
 
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 
 namespace kommander::test {
 
-class channel_socket {
+class layer_socket {
 public:
-  /// Carries out the handshake, until the channel is open or the other side has closed the connection.
-  channel_socket(const endpoint& to, net::channel_ptr channel) : socket_{to}, channel_{std::move(channel)} {
-    net::channel_bytes out;
-    if (channel_->start(out) && socket_.send({out.begin(), out.end()}))
-      while (!channel_->is_open() && read_some())
+  /// Carries out the handshake, until the layer is open or the other side has closed the connection.
+  layer_socket(const endpoint& to, net::layer_ptr layer) : socket_{to}, layer_{std::move(layer)} {
+    net::layer_bytes out;
+    if (layer_->start(out) && socket_.send({out.begin(), out.end()}))
+      while (!layer_->is_open() && read_some())
         ;
   }
 
   /// True if this side is open. The other one may still reject.
   [[nodiscard]] bool is_open() const {
-    return channel_->is_open();
+    return layer_->is_open();
   }
 
   /// False if the other side has closed the connection.
   bool send(const std::string& plain) {
-    net::channel_bytes out;
-    return channel_->send(plain, out) && socket_.send({out.begin(), out.end()});
+    net::layer_bytes out;
+    return layer_->send(plain, out) && socket_.send({out.begin(), out.end()});
   }
 
   /// Returns exactly `n` bytes, or fewer if the other side closes the connection before.
@@ -47,14 +47,14 @@ public:
 private:
   bool read_some() {
     auto wire = socket_.receive(1);
-    net::channel_bytes out;
-    return !wire.empty() && channel_->receive(wire, plain_, out)
+    net::layer_bytes out;
+    return !wire.empty() && layer_->receive(wire, plain_, out)
            && (out.empty() || socket_.send({out.begin(), out.end()}));
   }
 
   raw_socket socket_;
-  net::channel_ptr channel_;
-  net::channel_bytes plain_;
+  net::layer_ptr layer_;
+  net::layer_bytes plain_;
 };
 
 } // namespace kommander::test

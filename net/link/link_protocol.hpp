@@ -10,12 +10,12 @@
 #include "kommander/detail/raft_message.hpp"
 #include "net/codec/body_budget.hpp"
 #include "net/codec/frame.hpp"
-#include "net/link/outbox.hpp"
+#include "net/link/send_queue.hpp"
 #include "net/link/send_window.hpp"
 
 namespace kommander::net {
 
-struct session_limits {
+struct link_protocol_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;
   std::size_t message_bytes_max = std::size_t{6} << 20;
   std::size_t window_bytes = node_limits{}.link_window_bytes; ///< Unacknowledged bytes at which entries wait.
@@ -28,9 +28,9 @@ enum class frame_verdict : std::uint8_t {
   violation, ///< Out of order or malformed: close the connection.
 };
 
-class link_session {
+class link_protocol {
 public:
-  link_session(std::string cluster, raft_id self, raft_id peer, const session_limits& limits);
+  link_protocol(std::string cluster, raft_id self, raft_id peer, const link_protocol_limits& limits);
 
   /// Begins a new connection, and resets all state of the previous one.
   void begin(std::uint64_t epoch);
@@ -94,7 +94,7 @@ private:
   raft_id peer_;
   raft_id from_ = peer_;
   raft_id to_ = self_;
-  session_limits limits_;
+  link_protocol_limits limits_;
   std::uint64_t epoch_ = 0;
   std::uint64_t sent_frames_ = 0;
   std::uint64_t sent_bytes_ = 0;

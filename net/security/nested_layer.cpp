@@ -1,28 +1,28 @@
 #include "net/log.hpp"
-#include "net/security/channel.hpp"
+#include "net/security/security_layer.hpp"
 
 namespace kommander::net {
 
 namespace {
 
-class layered_channel final : public channel {
+class nested_layer final : public security_layer {
 public:
-  layered_channel(channel_ptr outer, inner_channel_maker make_inner)
+  nested_layer(layer_ptr outer, inner_layer_maker make_inner)
     : outer_{std::move(outer)},
       make_inner_{std::move(make_inner)} {
     // nop
   }
 
-  failure_or<done> start(channel_bytes& out) override {
+  failure_or<done> start(layer_bytes& out) override {
     return outer_->start(out);
   }
 
-  failure_or<done> receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) override;
+  failure_or<done> receive(std::span<const char> wire, layer_bytes& plain, layer_bytes& out) override;
 
-  failure_or<done> send(std::span<const char> plain, channel_bytes& out) override {
+  failure_or<done> send(std::span<const char> plain, layer_bytes& out) override {
     if (!is_open())
       return failure{status::unauthorized, "the peer is not authenticated yet"};
-    channel_bytes signed_bytes;
+    layer_bytes signed_bytes;
     if (auto sent = inner_->send(plain, signed_bytes); !sent)
       return sent;
     return outer_->send(signed_bytes, out);
@@ -32,7 +32,7 @@ public:
     return open_;
   }
 
-  [[nodiscard]] const channel_peer& peer() const noexcept override {
+  [[nodiscard]] const layer_peer& peer() const noexcept override {
     return peer_;
   }
 
@@ -41,37 +41,36 @@ public:
   }
 
 private:
-  failure_or<done> receive_inner(std::span<const char> wire, channel_bytes& plain, channel_bytes& reply);
+  failure_or<done> receive_inner(std::span<const char> wire, layer_bytes& plain, layer_bytes& reply);
   failure_or<done> accept_peer();
 
-  channel_ptr outer_;
-  inner_channel_maker make_inner_;
-  channel_ptr inner_; ///< Null until the outer channel is open.
-  channel_peer peer_;
+  layer_ptr outer_;
+  inner_layer_maker make_inner_;
+  layer_ptr inner_; ///< Null until the outer layer is open.
+  layer_peer peer_;
   bool open_ = false;
 };
 
-failure_or<done> layered_channel::receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) {
-  channel_bytes inner_wire;
+failure_or<done> nested_layer::receive(std::span<const char> wire, layer_bytes& plain, layer_bytes& out) {
+  layer_bytes inner_wire;
   if (auto received = outer_->receive(wire, inner_wire, out); !received)
     return received;
   if (!outer_->is_open())
     return inner_wire.empty() ? failure_or<done>{done{}}
-                              : failure{status::errored, "the outer channel has decoded data before it was open"};
-  channel_bytes reply;
+                              : failure{status::errored, "the outer layer has decoded data before it was open"};
+  layer_bytes reply;
   auto received = receive_inner(inner_wire, plain, reply);
   if (!received || reply.empty())
     return received;
   return outer_->send(reply, out);
 }
 
-failure_or<done> layered_channel::receive_inner(std::span<const char> wire, channel_bytes& plain,
-                                                channel_bytes& reply) {
+failure_or<done> nested_layer::receive_inner(std::span<const char> wire, layer_bytes& plain, layer_bytes& reply) {
   if (!inner_) {
     auto binding = outer_->binding();
     // Without a binding, a man in the middle could relay the proofs between two TLS connections of its own.
     if (binding.empty())
-      return failure{status::errored, "the outer channel has no binding"};
+      return failure{status::errored, "the outer layer has no binding"};
     inner_ = make_inner_(binding);
     if (auto started = inner_->start(reply); !started)
       return started;
@@ -82,7 +81,7 @@ failure_or<done> layered_channel::receive_inner(std::span<const char> wire, chan
   return !open_ && inner_->is_open() ? accept_peer() : done{};
 }
 
-failure_or<done> layered_channel::accept_peer() {
+failure_or<done> nested_layer::accept_peer() {
   peer_ = inner_->peer();
   const auto& outside = outer_->peer();
   if (outside.authenticated && outside.node && peer_.node && outside.node != peer_.node)
@@ -97,8 +96,8 @@ failure_or<done> layered_channel::accept_peer() {
 
 } // namespace
 
-channel_ptr make_layered_channel(channel_ptr outer, inner_channel_maker make_inner) {
-  return std::make_unique<layered_channel>(std::move(outer), std::move(make_inner));
+layer_ptr make_nested_layer(layer_ptr outer, inner_layer_maker make_inner) {
+  return std::make_unique<nested_layer>(std::move(outer), std::move(make_inner));
 }
 
 } // namespace kommander::net

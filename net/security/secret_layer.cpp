@@ -1,4 +1,4 @@
-#include "net/security/secret_channel.hpp"
+#include "net/security/secret_layer.hpp"
 
 #include "actors/common/byte_order.hpp"
 #include "net/log.hpp"
@@ -33,22 +33,22 @@ std::string_view text_of(std::span<const char> content) {
   return {content.data(), content.size()};
 }
 
-class secret_channel final : public channel {
+class secret_layer final : public security_layer {
 public:
-  secret_channel(secret_settings_ptr settings, secret_connection connection);
-  ~secret_channel() override;
-  secret_channel(const secret_channel&) = delete;
-  secret_channel& operator=(const secret_channel&) = delete;
+  secret_layer(secret_settings_ptr settings, secret_connection connection);
+  ~secret_layer() override;
+  secret_layer(const secret_layer&) = delete;
+  secret_layer& operator=(const secret_layer&) = delete;
 
-  failure_or<done> start(channel_bytes& out) override;
-  failure_or<done> receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) override;
-  failure_or<done> send(std::span<const char> plain, channel_bytes& out) override;
+  failure_or<done> start(layer_bytes& out) override;
+  failure_or<done> receive(std::span<const char> wire, layer_bytes& plain, layer_bytes& out) override;
+  failure_or<done> send(std::span<const char> plain, layer_bytes& out) override;
 
   [[nodiscard]] bool is_open() const noexcept override {
     return phase_ == phase::open;
   }
 
-  [[nodiscard]] const channel_peer& peer() const noexcept override {
+  [[nodiscard]] const layer_peer& peer() const noexcept override {
     return peer_;
   }
 
@@ -56,16 +56,16 @@ private:
   enum class phase : std::uint8_t { head, body, proof, open, failed };
 
   [[nodiscard]] bool dials() const {
-    return connection_.side == channel_side::dialing;
+    return connection_.side == layer_side::dialing;
   }
 
-  failure_or<done> step(std::string_view& wire, channel_bytes& out);
+  failure_or<done> step(std::string_view& wire, layer_bytes& out);
   failure_or<done> on_head();
-  failure_or<done> on_greeting(channel_bytes& out);
-  failure_or<done> on_proof(channel_bytes& out);
+  failure_or<done> on_greeting(layer_bytes& out);
+  failure_or<done> on_proof(layer_bytes& out);
   failure_or<done> check(const greeting& received) const;
   failure_or<done> check_greeting_node_ids(const greeting& received) const;
-  void send_greeting(channel_bytes& out);
+  void send_greeting(layer_bytes& out);
   failure_or<done> make_transcript();
   failure_or<done> open(std::string_view secret);
 
@@ -86,27 +86,27 @@ private:
   std::string salt_;                ///< The nonces of both sides.
   key_array transcript_{};
   key_array dialing_proof_{};
-  channel_peer peer_;
+  layer_peer peer_;
   record_writer writer_;
   record_reader reader_;
 };
 
-secret_channel::secret_channel(secret_settings_ptr settings, secret_connection connection)
+secret_layer::secret_layer(secret_settings_ptr settings, secret_connection connection)
   : settings_{std::move(settings)},
     connection_{std::move(connection)} {
   if (!connection_.random)
     connection_.random = fill_random;
 }
 
-secret_channel::~secret_channel() {
+secret_layer::~secret_layer() {
   wipe(connection_.binding);
 }
 
-failure_or<done> secret_channel::start(channel_bytes& out) {
+failure_or<done> secret_layer::start(layer_bytes& out) {
   own_greeting_.side = connection_.side;
   own_greeting_.purpose = settings_->purpose;
   own_greeting_.cluster_hash = hash_cluster_id(settings_->cluster);
-  own_greeting_.from = dials() && own_greeting_.purpose == channel_purpose::clients ? raft_id{} : settings_->self;
+  own_greeting_.from = dials() && own_greeting_.purpose == layer_purpose::clients ? raft_id{} : settings_->self;
   own_greeting_.to = connection_.expected;
   own_greeting_.address = connection_.address;
   if (own_greeting_.cluster_hash.empty())
@@ -118,7 +118,7 @@ failure_or<done> secret_channel::start(channel_bytes& out) {
   return done{};
 }
 
-failure_or<done> secret_channel::receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) {
+failure_or<done> secret_layer::receive(std::span<const char> wire, layer_bytes& plain, layer_bytes& out) {
   auto rest = text_of(wire);
   while (phase_ != phase::open && phase_ != phase::failed && !rest.empty()) {
     if (auto stepped = step(rest, out); !stepped) {
@@ -136,13 +136,13 @@ failure_or<done> secret_channel::receive(std::span<const char> wire, channel_byt
   return read;
 }
 
-failure_or<done> secret_channel::send(std::span<const char> plain, channel_bytes& out) {
+failure_or<done> secret_layer::send(std::span<const char> plain, layer_bytes& out) {
   if (phase_ != phase::open)
     return reject("the peer is not authenticated yet");
   return writer_.write(text_of(plain), out);
 }
 
-failure_or<done> secret_channel::step(std::string_view& wire, channel_bytes& out) {
+failure_or<done> secret_layer::step(std::string_view& wire, layer_bytes& out) {
   auto part = wire.substr(0, expected_bytes_ - input_.size());
   wire.remove_prefix(part.size());
   input_ += part;
@@ -153,14 +153,14 @@ failure_or<done> secret_channel::step(std::string_view& wire, channel_bytes& out
   return phase_ == phase::body ? on_greeting(out) : on_proof(out);
 }
 
-void secret_channel::await(phase next, std::size_t n) {
+void secret_layer::await(phase next, std::size_t n) {
   phase_ = next;
   expected_bytes_ = n;
   input_.clear();
 }
 
 /// Rejects another protocol at its first wrong byte.
-failure_or<done> secret_channel::on_head() {
+failure_or<done> secret_layer::on_head() {
   auto length = read_greeting_head(input_);
   if (!length)
     return reject(input_.starts_with('\x16') ? "it begins with TLS, but this node expects a shared secret without TLS"
@@ -172,7 +172,7 @@ failure_or<done> secret_channel::on_head() {
   return done{};
 }
 
-failure_or<done> secret_channel::on_greeting(channel_bytes& out) {
+failure_or<done> secret_layer::on_greeting(layer_bytes& out) {
   auto read = decode_greeting(input_);
   if (!read)
     return reject("its greeting cannot be read");
@@ -197,14 +197,14 @@ failure_or<done> secret_channel::on_greeting(channel_bytes& out) {
 }
 
 /// Checks that the peer belongs here. This does not prove its identity.
-failure_or<done> secret_channel::check(const greeting& received) const {
-  if (received.version != secret_channel_version)
+failure_or<done> secret_layer::check(const greeting& received) const {
+  if (received.version != secret_layer_version)
     return reject("its handshake has version " + std::to_string(received.version) + ", but this node uses version "
-                  + std::to_string(secret_channel_version));
+                  + std::to_string(secret_layer_version));
   if (received.side == connection_.side || received.nonce == own_greeting_.nonce)
     return reject("it returns this node's own greeting");
   if (received.purpose != settings_->purpose)
-    return reject(received.purpose == channel_purpose::clients
+    return reject(received.purpose == layer_purpose::clients
                     ? "clients and nodes use different ports: this one is for nodes"
                     : "clients and nodes use different ports: this one is for clients");
   if (received.cluster_hash != own_greeting_.cluster_hash)
@@ -212,8 +212,8 @@ failure_or<done> secret_channel::check(const greeting& received) const {
   return check_greeting_node_ids(received);
 }
 
-failure_or<done> secret_channel::check_greeting_node_ids(const greeting& received) const {
-  auto is_node = settings_->purpose == channel_purpose::nodes || dials();
+failure_or<done> secret_layer::check_greeting_node_ids(const greeting& received) const {
+  auto is_node = settings_->purpose == layer_purpose::nodes || dials();
   if (is_node != static_cast<bool>(received.from))
     return reject(is_node ? "it did not send its node id"
                           : "a client must not use the id of " + node_label(received.from));
@@ -226,12 +226,12 @@ failure_or<done> secret_channel::check_greeting_node_ids(const greeting& receive
   return done{};
 }
 
-void secret_channel::send_greeting(channel_bytes& out) {
+void secret_layer::send_greeting(layer_bytes& out) {
   own_greeting_bytes_ = encode_greeting(own_greeting_);
   out.insert(out.end(), own_greeting_bytes_.begin(), own_greeting_bytes_.end());
 }
 
-failure_or<done> secret_channel::make_transcript() {
+failure_or<done> secret_layer::make_transcript() {
   const auto& dialing = dials() ? own_greeting_bytes_ : peer_greeting_bytes_;
   const auto& accepting = dials() ? peer_greeting_bytes_ : own_greeting_bytes_;
   salt_ = std::string{view_of(dials() ? own_greeting_.nonce : peer_greeting_.nonce)};
@@ -243,18 +243,18 @@ failure_or<done> secret_channel::make_transcript() {
   return done{};
 }
 
-bool secret_channel::derive(std::string_view secret, std::string_view label, key_array& out) {
+bool secret_layer::derive(std::string_view secret, std::string_view label, key_array& out) {
   return derive_key(secret, salt_,
                     length_prefixed(protocol_name) + length_prefixed(label) + length_prefixed(view_of(transcript_)),
                     out);
 }
 
-bool secret_channel::prove(std::string_view secret, std::string_view label, std::string_view context, key_array& out) {
+bool secret_layer::prove(std::string_view secret, std::string_view label, std::string_view context, key_array& out) {
   key_array key;
   return derive(secret, label, key) && hmac_sha256{key}.compute({view_of(transcript_), context}, out);
 }
 
-failure_or<done> secret_channel::on_proof(channel_bytes& out) {
+failure_or<done> secret_layer::on_proof(layer_bytes& out) {
   auto wrong_secret = reject("it does not know the secret of this cluster");
   key_array expected_proof;
   if (dials()) {
@@ -281,7 +281,7 @@ failure_or<done> secret_channel::on_proof(channel_bytes& out) {
   return wrong_secret;
 }
 
-failure_or<done> secret_channel::open(std::string_view secret) {
+failure_or<done> secret_layer::open(std::string_view secret) {
   key_array dialing;
   key_array accepting;
   if (!derive(secret, dialer_record_key_label, dialing) || !derive(secret, acceptor_record_key_label, accepting))
@@ -300,8 +300,8 @@ failure_or<done> secret_channel::open(std::string_view secret) {
 
 } // namespace
 
-channel_ptr make_secret_channel(secret_settings_ptr settings, secret_connection connection) {
-  return std::make_unique<secret_channel>(std::move(settings), std::move(connection));
+layer_ptr make_secret_layer(secret_settings_ptr settings, secret_connection connection) {
+  return std::make_unique<secret_layer>(std::move(settings), std::move(connection));
 }
 
 } // namespace kommander::net

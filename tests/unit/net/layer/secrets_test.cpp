@@ -51,7 +51,7 @@ std::string rejection(const security_config& x) {
 }
 
 std::string rejection(const security_config& x, const std::string& host) {
-  auto found = make_channel_factory(x, {channel_purpose::nodes, raft_id{1}, "test", {host, 4001}});
+  auto found = make_layer_factory(x, {layer_purpose::nodes, raft_id{1}, "test", {host, 4001}});
   return found ? "none" : found.error().message;
 }
 
@@ -165,7 +165,7 @@ CAF_TEST(a port beyond loopback needs authentication or an explicit setting) {
   security_config allowed;
   allowed.allow_unauthenticated_cluster = true;
   CAF_CHECK_EQUAL(rejection(allowed, "10.0.0.1"), "none");
-  auto made = make_channel_factory(allowed, {channel_purpose::nodes, raft_id{1}, "test", {"10.0.0.1", 4001}});
+  auto made = make_layer_factory(allowed, {layer_purpose::nodes, raft_id{1}, "test", {"10.0.0.1", 4001}});
   CAF_CHECK_EQUAL(made->warnings.size(), 1u);
 }
 
@@ -177,7 +177,7 @@ CAF_TEST(an invalid pin is rejected without TLS as well) {
 }
 
 CAF_TEST(a secret without TLS needs loopback or an explicit setting) {
-  auto made = make_channel_factory(with(enough), {channel_purpose::nodes, raft_id{1}, "test", {"127.0.0.1", 4001}});
+  auto made = make_layer_factory(with(enough), {layer_purpose::nodes, raft_id{1}, "test", {"127.0.0.1", 4001}});
   CAF_REQUIRE(made.ok());
   CAF_CHECK_EQUAL(made->description, "a shared secret: signed, but not encrypted");
   CAF_CHECK(rejection(with(enough), "10.0.0.1") != "none"); // this address needs TLS, but there is no certificate

@@ -1,4 +1,4 @@
-#include "actors/node/supervisor_actor.hpp"
+#include "actors/node/worker_manager_actor.hpp"
 
 #include <atomic>
 #include <map>
@@ -31,7 +31,7 @@ namespace kommander {
 
 namespace {
 
-constexpr std::chrono::milliseconds supervisor_tick_interval{50};
+constexpr std::chrono::milliseconds worker_manager_tick_interval{50};
 
 /// Limit on pending tasks across all workers of a node.
 constexpr queue_cost node_tasks_max{16'384, std::uint64_t{256} << 20};
@@ -103,7 +103,7 @@ public:
     return {[this](start_worker& action) { return spawn_worker(action.context); }};
   }
 
-  /// If the supervisor exited while the factory ran, it never learned of the last worker.
+  /// If the worker manager exited while the factory ran, it never learned of the last worker.
   void on_exit() override {
     send_worker_exit(caf::actor_cast<caf::strong_actor_ptr>(last_worker_), caf::exit_reason::kill);
     factory_ = nullptr;
@@ -129,16 +129,16 @@ private:
   caf::weak_actor_ptr last_worker_;
 };
 
-// -- the supervisor -----------------------------------------------------------------------------------------------
+// -- the worker manager -----------------------------------------------------------------------------------------------
 
-class supervisor_impl final : public supervisor_actor::base {
+class worker_manager_impl final : public worker_manager_actor::base {
 public:
-  supervisor_impl(caf::actor_config& config, supervisor_parts parts)
-    : supervisor_actor::base{config},
+  worker_manager_impl(caf::actor_config& config, worker_manager_parts parts)
+    : worker_manager_actor::base{config},
       parts_{std::move(parts)} {}
 
   const char* name() const override {
-    return "kommander.supervisor";
+    return "kommander.worker_manager";
   }
 
   behavior_type make_behavior() override {
@@ -156,7 +156,7 @@ public:
         process_actions();
       },
       [this](const get_worker_problems&) { return list_problems(); },
-      [this](const supervisor_tick&) { on_tick(); },
+      [this](const worker_manager_tick&) { on_tick(); },
     };
   }
 
@@ -206,7 +206,7 @@ private:
     for (const auto& action : core_.take_actions())
       execute_action(action);
     if ((!core_.is_idle() || !workers_with_tasks_.empty()) && !std::exchange(tick_scheduled_, true))
-      delayed_send(this, supervisor_tick_interval, supervisor_tick{});
+      delayed_send(this, worker_manager_tick_interval, worker_manager_tick{});
   }
 
   void execute_action(const worker_action& action) {
@@ -395,7 +395,7 @@ private:
     return local_time(clock().now());
   }
 
-  supervisor_parts parts_;
+  worker_manager_parts parts_;
   worker_core core_;
   std::map<std::uint64_t, starter_actor> starters_; ///< By registration.
   std::map<worker_id, running_worker> workers_;
@@ -408,8 +408,8 @@ private:
 
 } // namespace
 
-supervisor_actor spawn_supervisor(caf::actor_system& system, supervisor_parts parts) {
-  return system.spawn<supervisor_impl, caf::lazy_init>(std::move(parts));
+worker_manager_actor spawn_worker_manager(caf::actor_system& system, worker_manager_parts parts) {
+  return system.spawn<worker_manager_impl, caf::lazy_init>(std::move(parts));
 }
 
 // -- the public interface -----------------------------------------------------------------------------------------
