@@ -122,7 +122,7 @@ std::string single_value<Base>::stringify(std::size_t) const {
 
 template <class Base>
 caf::type_erased_value_ptr single_value<Base>::copy(std::size_t) const {
-  return std::make_unique<single_copy>(to_message(false));
+  return std::make_unique<single_copy>(to_message(/*moves=*/false));
 }
 
 template <class Base>
@@ -173,11 +173,11 @@ const caf::type_erased_tuple& single_element::content() const {
 }
 
 caf::message single_element::move_content_to_message() {
-  return to_message(true);
+  return to_message(/*moves=*/true);
 }
 
 caf::message single_element::copy_content_to_message() const {
-  return to_message(false);
+  return to_message(/*moves=*/false);
 }
 
 handler_table::handler_table(std::size_t size) {

@@ -170,7 +170,7 @@ failure_or<done> admission_control::claim::try_resize(std::uint64_t amount) {
   auto requested = account_.held[slot_of(resource_)] - amount_ + amount;
   if (amount > amount_ && requested > control_->share(account_, resource_, may_use_reserve_))
     return control_->reject(account_, resource_);
-  uses_reserve_ = may_use_reserve_ && requested > control_->share(account_, resource_, false);
+  uses_reserve_ = may_use_reserve_ && requested > control_->share(account_, resource_, /*with_reserve=*/false);
   control_->charge(account_, resource_, std::exchange(amount_, amount), amount);
   return done{};
 }
@@ -214,8 +214,8 @@ admission_control::read_permit::read_permit(admission_ptr control, const consume
     expects_small_{expects_small},
     on_granted_{std::move(granted)} {
   lock held{control_->mutex_};
-  auto is_next = account_.waiting.empty() && control_->may_read(account_, false);
-  has_overtaken_ = !is_next && expects_small && control_->may_read(account_, true);
+  auto is_next = account_.waiting.empty() && control_->may_read(account_, /*overtakes=*/false);
+  has_overtaken_ = !is_next && expects_small && control_->may_read(account_, /*overtakes=*/true);
   if (is_next || has_overtaken_) {
     control_->start(*this);
     return;
@@ -284,7 +284,7 @@ void admission_control::reserve(account& holder, std::uint64_t running, std::uin
 /// Half of the share. The other half absorbs estimation errors and responses that cannot wait.
 std::uint64_t admission_control::read_window(const account& holder) const {
   auto by_others = reserved_bytes_ - holder.running * holder.estimate;
-  return remaining_after(share(holder, client_resource::response_bytes, false), by_others) / 2;
+  return remaining_after(share(holder, client_resource::response_bytes, /*with_reserve=*/false), by_others) / 2;
 }
 
 bool admission_control::has_response_memory() const {
@@ -294,7 +294,8 @@ bool admission_control::has_response_memory() const {
 /// A few small reads may overtake at a time, or each would wait for a large read from every other connection. More may do
 /// so while unread responses fill the window.
 bool admission_control::may_read(const account& holder, bool overtakes) const {
-  if (!has_response_memory() || holder.held[request_slot] >= share(holder, client_resource::requests, false))
+  if (!has_response_memory()
+      || holder.held[request_slot] >= share(holder, client_resource::requests, /*with_reserve=*/false))
     return false;
   auto unread = holder.held[response_slot], window = read_window(holder);
   auto taken = unread + holder.running * holder.estimate;
@@ -310,8 +311,8 @@ void admission_control::grant_reads(lock held) {
   std::vector<std::function<void()>> granted;
   for (auto turn = round_robin_.begin(); turn != round_robin_.end() && has_response_memory();) {
     auto& holder = **turn;
-    auto found = may_read(holder, false) ? holder.waiting.begin() : holder.waiting.end();
-    auto overtakes = found == holder.waiting.end() && holder.waiting_small > 0 && may_read(holder, true);
+    auto found = may_read(holder, /*overtakes=*/false) ? holder.waiting.begin() : holder.waiting.end();
+    auto overtakes = found == holder.waiting.end() && holder.waiting_small > 0 && may_read(holder, /*overtakes=*/true);
     if (overtakes)
       found = std::ranges::find_if(holder.waiting, &read_permit::expects_small_);
     if (found == holder.waiting.end()) {
@@ -348,7 +349,8 @@ void admission_control::tick(std::chrono::steady_clock::time_point now) {
     holder.waited_ticks = is_busy && !holder.waiting.empty() ? holder.waited_ticks + 1 : 0;
     if (holder.waited_ticks > stall_timeout / tick_interval)
       record_shortage(client_resource::response_bytes);
-    if (!holder.waiting.empty() && holder.held[request_slot] >= share(holder, client_resource::requests, false))
+    if (!holder.waiting.empty()
+        && holder.held[request_slot] >= share(holder, client_resource::requests, /*with_reserve=*/false))
       record_shortage(client_resource::requests);
     auto silence =
       std::exchange(holder.ticks_without_response, holder.running > 0 ? holder.ticks_without_response + 1 : 1);

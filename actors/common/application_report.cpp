@@ -17,7 +17,8 @@ std::string sanitize_line(std::string_view text, std::size_t limit = application
     line, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' ');
   if (std::ranges::any_of(line, [](unsigned char c) { return c >= 0x80; })) {
     using nlohmann::json;
-    line = json::parse(json(line).dump(-1, ' ', false, json::error_handler_t::replace)).get<std::string>();
+    line =
+      json::parse(json(line).dump(-1, ' ', /*ensure_ascii=*/false, json::error_handler_t::replace)).get<std::string>();
     while (line.size() > limit) // a replacement character is longer than the byte it replaces
       line.erase(std::find_if(line.rbegin(), line.rend(), [](char c) { return (c & 0xc0) != 0x80; }).base() - 1,
                  line.end());

@@ -28,7 +28,7 @@ audit_line audit_line_of(const caller& sender, std::string_view request, std::st
 } // namespace
 
 void audit_trail::record(const caller& sender, std::string_view request, std::string_view result) {
-  append(change_lines_, audit_line_of(sender, request, result, false), 0);
+  append(change_lines_, audit_line_of(sender, request, result, /*is_rejection=*/false), 0);
 }
 
 void audit_trail::reject(access_port port, const caller& sender, bool is_authenticated, std::string_view request,
@@ -44,7 +44,8 @@ void audit_trail::reject(access_port port, const caller& sender, bool is_authent
   next_allowed = std::max(next_allowed, now) + interval;
   auto skipped = std::exchange(suppressed_lines_, 0);
   guard.unlock();
-  append(rejection_lines_, audit_line_of(sender, request, "rejected: " + std::string{reason}, true), skipped);
+  append(rejection_lines_, audit_line_of(sender, request, "rejected: " + std::string{reason}, /*is_rejection=*/true),
+         skipped);
 }
 
 void audit_trail::append(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped) {

@@ -83,7 +83,7 @@ public:
     if (!has_thread_) {
       std::thread{[this] { deliver_all(); }}.detach();
       has_thread_ = true;
-      std::atexit([] { instance().await(true); }); // before spdlog and the sinks are destroyed
+      std::atexit([] { instance().await(/*closes=*/true); }); // before spdlog and the sinks are destroyed
     }
     waiting_.emplace_back(std::move(to), line);
     changed_.notify_all();
@@ -144,7 +144,7 @@ private:
   void flush_() override {
     if (defers_lines)
       return;
-    deferred_lines::instance().await(false);
+    deferred_lines::instance().await(/*closes=*/false);
     broken_pipe_guard guard;
     to_->flush();
   }

@@ -73,7 +73,7 @@ public:
         // During a problem, every member queries all others, so larger clusters check less often.
         auto intervals = must_query_members_ ? 1 + std::ssize(latest_diagnosis_.members) / 4 : 1;
         if (!round_ && is_clock_poll_due())
-          begin_round(true);
+          begin_round(/*query_all=*/true);
         else if (!round_ && now() - checked_at_ >= diagnosis_interval * intervals - diagnosis_interval / 2)
           begin_round(must_query_members_ || (log_clock_->has_wall_clock() && now() >= next_clock_poll_));
       },
@@ -111,7 +111,7 @@ private:
 
   void continue_rounds() {
     if (!round_ && !waiting_callers_.empty())
-      begin_round(true);
+      begin_round(/*query_all=*/true);
   }
 
   /// Sends one of the round's requests to the node. The handler gets the response, or null.
@@ -223,7 +223,7 @@ private:
     must_query_members_ = has_problem(found) || own.wal_write_milliseconds >= slow_write_milliseconds
                           || (own.wall_clock != 0 && log_clock_->needs_poll());
     if (!round.facts.queried_all_members && must_query_members_)
-      return begin_round(true);
+      return begin_round(/*query_all=*/true);
     latest_diagnosis_ = std::move(found);
     checked_at_ = now();
     full_diagnosis_at_ = round.facts.queried_all_members ? std::optional{checked_at_} : std::nullopt;

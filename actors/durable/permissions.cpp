@@ -113,7 +113,7 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload, const
     return raw_access_error(sender);
   if (auto* all = std::get_if<bundle>(&*task); all != nullptr && all->items.size() <= bundle_items_max) {
     for (auto& item : all->items) {
-      auto confined = confine_task(sender, item, offers, true);
+      auto confined = confine_task(sender, item, offers, /*is_bundled=*/true);
       if (!confined)
         return confined;
       item = *std::move(confined);

@@ -47,9 +47,10 @@ span_ptr tracer::begin(trace_context& trace, span_kind kind, const durable_id& a
                        millis now) {
   if (!trace || (trace.flags & trace_context::sampled_flag) == 0)
     return nullptr;
-  if (live_spans_ >= live_spans_max)
-    return record_loss(1, "too many are waiting to be exported; check the collector, or sample fewer requests"),
-           nullptr;
+  if (live_spans_ >= live_spans_max) {
+    record_loss(1, "too many are waiting to be exported; check the collector, or sample fewer requests");
+    return nullptr;
+  }
   // A hash rather than a random number, so that a seed gives the same run with and without tracing.
   auto id = hash64(encode(std::tuple{trace, actor, node_, now, ++started_spans_}).view()) | 1;
   ++live_spans_;

@@ -176,8 +176,8 @@ void get_key(const store_handle& keys, http_request request, const reply_ptr& re
   auto preview = number_parameter(request, "preview", value_bytes_max, "For the whole value, leave it out");
   if (raw && preview)
     reject("a preview is JSON, and excludes the plain value. Ask for one of them");
-  auto if_match = parse_entity_tags(request, "if-match", false);
-  auto if_none_match = parse_entity_tags(request, "if-none-match", true);
+  auto if_match = parse_entity_tags(request, "if-match", /*accepts_weak=*/false);
+  auto if_none_match = parse_entity_tags(request, "if-none-match", /*accepts_weak=*/true);
   keys->get(request.path.at(0), [=](failure_or<item> found) {
     if (!found)
       return reply->send(error_response(found.error(), key_statuses));
@@ -216,7 +216,7 @@ void write_key(const store_handle& keys, const http_request& request, transactio
   txn.idempotency_key = parse_idempotency_key(request);
   const auto& key = txn.changes.front().key;
   auto must_be_absent = request.headers.contains("if-none-match");
-  auto if_match = parse_entity_tags(request, "if-match", false);
+  auto if_match = parse_entity_tags(request, "if-match", /*accepts_weak=*/false);
   if (!if_match) {
     auto removes = !txn.changes.front().value;
     if (removes || must_be_absent)
@@ -300,7 +300,7 @@ void grant_lease(const store_handle& keys, http_request request, const reply_ptr
 }
 
 void get_lease(const store_handle& keys, http_request request, const reply_ptr& reply) {
-  keys->inspect(request.path.at(0), send_lease(reply, true));
+  keys->inspect(request.path.at(0), send_lease(reply, /*with_keys=*/true));
 }
 
 void renew_lease(const store_handle& keys, http_request request, const reply_ptr& reply) {

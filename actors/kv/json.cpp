@@ -144,7 +144,7 @@ void append_json(std::string& out, const json& content) {
     }
     out.back() = content.is_object() ? '}' : ']';
   } else {
-    out += content.dump(-1, ' ', false, json::error_handler_t::replace);
+    out += content.dump(-1, ' ', /*ensure_ascii=*/false, json::error_handler_t::replace);
   }
 }
 

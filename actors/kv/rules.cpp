@@ -128,7 +128,7 @@ public:
     require_revision_after(rows_.latest_time().time);
     receipt result{entry_revision_};
     if (txn.ttl.count() != 0)
-      result.lease = create_lease(first_key(txn), txn.ttl, true);
+      result.lease = create_lease(first_key(txn), txn.ttl, /*ends_when_empty=*/true);
     auto changes = effective_changes(txn);
     std::vector<lease_id> detached_from;
     for (const auto* each : changes)
@@ -149,7 +149,8 @@ public:
     require(check(request));
     require_key_group(request.key);
     require_revision_after(rows_.latest_time().time); // keeps the id unique
-    return encode(lease_info{create_lease(request.key, request.ttl, false), request.ttl, request.ttl});
+    return encode(
+      lease_info{create_lease(request.key, request.ttl, /*ends_when_empty=*/false), request.ttl, request.ttl});
   }
 
   bytes operator()(const renew_lease& request) {

@@ -30,7 +30,7 @@ std::optional<published_leader> leadership_core::remove(partition_id partition) 
   auto found = slots_.find(partition);
   if (found == slots_.end())
     return std::nullopt;
-  update_slot(found->second, {}, false);
+  update_slot(found->second, {}, /*must_vote=*/false);
   auto event = apply_report(partition, found->second, {});
   slots_.extract(partition);
   failures_.erase(partition);

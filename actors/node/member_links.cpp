@@ -69,7 +69,7 @@ bool member_links::apply_roster(const cluster_roster& roster) {
     // A joining node does not know the members yet, but needs messages from most of them.
     auto& link = found != links_.end()
                    ? found->second
-                   : open_link({member.id, member.address}, true, member.role == member_role::learner);
+                   : open_link({member.id, member.address}, /*member=*/true, member.role == member_role::learner);
     link.member = true;
     link.until.reset();
     // The link's address comes from discovery or the node itself. It is at least as new as an unchanged address in the
@@ -103,7 +103,7 @@ bool member_links::on_roster_gossip(const roster_received& heard) {
     if (is_same_node(member.id, node_.self.id))
       continue;
     if (found == links_.end())
-      open_link({member.id, member.address}, false, false);
+      open_link({member.id, member.address}, /*member=*/false, /*introduces_itself=*/false);
     else if (found->second.address != member.address)
       node_.send(found->second.link, link_retarget{found->second.address = member.address});
   }
@@ -124,7 +124,7 @@ void member_links::on_contacts(const contacts_found& found, bool is_leaderless) 
     discovered_.emplace(name, peer.address);
     auto known = links_.find(name);
     if (known == links_.end() && !roster_.version)
-      open_link({name, peer.address}, false, true);
+      open_link({name, peer.address}, /*member=*/false, /*introduces_itself=*/true);
     else if (known != links_.end() && is_leaderless && known->second.address != peer.address)
       node_.send(known->second.link, link_retarget{known->second.address = peer.address, true});
   }
@@ -148,7 +148,7 @@ void member_links::on_introduced(const node_info& peer) {
     return;
   node_.logger->info("{} at {} has connected; it is not a member", node_.links->short_name(peer.id),
                      to_string(peer.address));
-  open_link(peer, false, false);
+  open_link(peer, /*member=*/false, /*introduces_itself=*/false);
   publish_links();
 }
 
@@ -158,7 +158,7 @@ void member_links::start(bool is_new) {
   node_.links->set_introduction_receiver(node_.weak());
   // Peers that failed to reach a new node may be backing off, so the new node initiates the connections.
   for (const auto& peer : node_.contacts)
-    open_link(peer, true, is_new);
+    open_link(peer, /*member=*/true, is_new);
   publish_links();
 }
 

@@ -275,7 +275,7 @@ void write_admission(sample_writer& out, const metric_sources& from) {
   };
   each("kommander_admission_limit", &resource_usage::limit);
   each("kommander_admission_used", &resource_usage::used);
-  each("kommander_admission_largest_holder", &resource_usage::largest_amount, true);
+  each("kommander_admission_largest_holder", &resource_usage::largest_amount, /*with_holder=*/true);
   each("kommander_admission_rejections_total", &resource_usage::rejections);
 }
 

@@ -372,7 +372,7 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
   auto promise = node_.promise<node_metrics>();
   collect_links([=, this](std::vector<link_status>&& links) {
     std::vector<quiesced_replica> quiesced;
-    auto active = partitions_to_query({}, true, quiesced);
+    auto active = partitions_to_query({}, /*brief=*/true, quiesced);
     std::vector<std::string> peers;
     for (const auto& link : links)
       peers.push_back(node_.links->short_name(link.peer));

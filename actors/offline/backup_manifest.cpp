@@ -118,7 +118,7 @@ failure_or<backup_manifest> read_manifest(const std::string& directory) {
   std::string text{std::istreambuf_iterator<char>{*file}, {}};
   if (!is_json_within_limits(text, manifest_depth_max, manifest_values_max))
     return damaged;
-  auto all = json::parse(text, nullptr, false);
+  auto all = json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!all.is_object() || !all.contains("backup") || !all.contains("digest") || !all["backup"].is_object()
       || all["digest"] != manifest_digest(all["backup"]))
     return damaged;

@@ -165,7 +165,7 @@ failure_or<done> backup_reader::check_removed_partition(const partition_map& map
   auto id = is_merged ? operation.source : operation.target;
   if (is_abandoned && manifest.find(log_file_of(directory, id)) == nullptr)
     return done{};
-  auto found = replay(initial_info_of(*map.find(id)), milliseconds, false);
+  auto found = replay(initial_info_of(*map.find(id)), milliseconds, /*needs_state=*/false);
   if (!found)
     return found.error();
   const auto& owner = found->end.owner();
@@ -175,7 +175,7 @@ failure_or<done> backup_reader::check_removed_partition(const partition_map& map
 }
 
 failure_or<backup_cut> backup_reader::cut_at(std::uint64_t milliseconds, const state_filter& needs_state) {
-  auto system = replay({}, milliseconds, true);
+  auto system = replay({}, milliseconds, /*needs_state=*/true);
   if (!system)
     return system.error();
   backup_cut cut{{milliseconds, {}, {system->info}, {}, manifest.machine_name, manifest.doubt}, system->end.map()};

@@ -254,7 +254,7 @@ private:
     if (is_idle)
       release_memory();
     if (core_.has_output() || core_.is_quiesced() || commit_queue_.may_push() || moves_.is_throttled())
-      flush(false); // entries wait at most one tick, even if the disk stalls
+      flush(/*may_batch=*/false); // entries wait at most one tick, even if the disk stalls
     try_quiesce();
   }
 
@@ -537,7 +537,7 @@ private:
       return continue_stop();
     }
     if (replica_.is_running())
-      flush(false); // callers get the responses that the core has already decided
+      flush(/*may_batch=*/false); // callers get the responses that the core has already decided
     replica_.begin_stop();
     was_removed_ = stop.removed;
     fail_callers(status::replication_failed,

@@ -106,7 +106,7 @@ void raft_core::step(const write_durable_input& input) {
   if (is_leader())
     maybe_commit();
   else
-    acknowledge(false);
+    acknowledge(/*resend=*/false);
   if (pending_install_reply_ && durable_index_ >= pending_install_reply_->index && !out_.install) {
     send_snapshot_reply(*pending_install_reply_); // the installed snapshot is now durable
     pending_install_reply_.reset();

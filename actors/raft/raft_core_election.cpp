@@ -283,7 +283,7 @@ void raft_core::campaign() {
   if (!may_campaign())
     seek_leader();
   else if (!retry_vote_requests() && !wait_for_campaign_turn())
-    options_.enable_pre_vote ? start_pre_vote() : start_election(false);
+    options_.enable_pre_vote ? start_pre_vote() : start_election(/*transfer=*/false);
 }
 
 /// Retransmits the vote requests in the same term if no voter has rejected, so that late votes still count. A new
@@ -313,7 +313,7 @@ void raft_core::request_vote(raft_id voter) {
   if (const auto* as_candidate = std::get_if<candidate>(&role_))
     send(voter, vote_request{false, as_candidate->transfer, log_.last_position()});
   else
-    send(voter, state_.current_term + 1, vote_request{true, false, log_.last_position()});
+    send(voter, state_.current_term + 1, vote_request{/*pre_vote=*/true, /*transfer=*/false, log_.last_position()});
 }
 
 /// Other followers may have received one more heartbeat from the failed leader, in which case they ignore the request.
@@ -349,7 +349,7 @@ void raft_core::count_votes() {
   else if (result == vote_result::won && options_.paced)
     std::get<pre_candidate>(role_).has_won = true;
   else if (result == vote_result::won)
-    start_election(false);
+    start_election(/*transfer=*/false);
 }
 
 bool raft_core::awaits_permit() const noexcept {
@@ -360,7 +360,7 @@ bool raft_core::awaits_permit() const noexcept {
 /// Waiting for the permit is equivalent to a delayed pre-vote response, so it affects no guarantee.
 void raft_core::step(const election_permit_input&) {
   if (awaits_permit())
-    start_election(false);
+    start_election(/*transfer=*/false);
 }
 
 // -- messages -----------------------------------------------------------------------------------------------------
@@ -417,7 +417,7 @@ void raft_core::on(const raft_message& message, const timeout_now&) {
 
 void raft_core::campaign_as_transferee() {
   if (may_campaign() && !health_.is_impaired())
-    start_election(true);
+    start_election(/*transfer=*/true);
 }
 
 // -- time ---------------------------------------------------------------------------------------------------------

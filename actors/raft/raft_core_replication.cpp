@@ -45,7 +45,7 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   auto last = request.previous.index + request.entries.size();
   match_index_ = std::max(match_index_, last);
   advance_commit(std::min(request.commit, last));
-  acknowledge(true);
+  acknowledge(/*resend=*/true);
   maybe_end_quarantine();
 }
 
@@ -208,7 +208,7 @@ void raft_core::maybe_commit() {
       !options_.partition || (last != nullptr && last->kind == entry_kind::control))
     send_commit_notices(*self);
   else if (commit_index_ == log_.last()) // otherwise, the commit of the next entries follows soon
-    send_commit_notices(*self, false);
+    send_commit_notices(*self, /*to_all=*/false);
   confirm_reads();
   if (commit_index_ >= self->term_start_index && !has_failed())
     configuration_committed();

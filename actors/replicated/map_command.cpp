@@ -44,7 +44,7 @@ void fields(Codec& codec, map_begin_operation& command) {
   codec.require(command.kind != operation_kind::create);
   codec(command.source, command.target);
   codec.flags(command.routed, command.application_moves_data, command.allow_unowned_range, command.force);
-  key_hash_field(codec, command.boundary, true);
+  key_hash_field(codec, command.boundary, /*may_be_any=*/true);
   codec(command.planned_map_version);
   node_ids(codec, command.replicas, members_max);
 }

@@ -131,8 +131,9 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
   std::uint64_t next = 0;
   for (std::uint64_t i = 0; i < command.partitions; ++i) {
     auto length = hashes / command.partitions + (i < hashes % command.partitions ? 1 : 0);
-    add_partition(partition_id{i + 1}, true,
-                  {static_cast<std::uint32_t>(next), static_cast<std::uint32_t>(next + length - 1)}, false, 0, nodes);
+    add_partition(partition_id{i + 1}, /*routed=*/true,
+                  {static_cast<std::uint32_t>(next), static_cast<std::uint32_t>(next + length - 1)},
+                  /*receiving=*/false, 0, nodes);
     next += length;
   }
   return changed({}, {});
@@ -210,7 +211,8 @@ map_outcome map_state::apply(operation_id id, const map_create& command) {
       return rejected(status::errored,
                       name(other.id) + " owns key hashes " + to_string(other.range) + ", or will own them");
   auto nodes = make_replica_selector();
-  auto created = add_partition(command.id, command.routed, command.range, false, command.replication_factor, nodes);
+  auto created =
+    add_partition(command.id, command.routed, command.range, /*receiving=*/false, command.replication_factor, nodes);
   add_operation(id, operation_kind::create, *find(created));
   end(id, operation_phase::done);
   return changed(id, created);
@@ -289,7 +291,8 @@ map_outcome map_state::begin_split(operation_id id, const map_begin_operation& c
   operation.moving = moving;
   operation.application_moves_data = command.application_moves_data;
   auto nodes = make_replica_selector();
-  operation.target = add_partition(command.target, command.routed, moving, true, factor, nodes, command.replicas);
+  operation.target =
+    add_partition(command.target, command.routed, moving, /*receiving=*/true, factor, nodes, command.replicas);
   find(operation.target)->automatic_boundary = static_cast<bool>(command.planned_map_version);
   find(operation.target)->preferred = std::move(preferred);
   operation.target_generation = generation{1};

@@ -278,7 +278,7 @@ private:
     auto& known = nodes_[id];
     known.name = label_of(node);
     if (node.local)
-      return attach_node(id, node.local, true);
+      return attach_node(id, node.local, /*local=*/true);
     known.address = node.address;
     auto security = config_.security;
     security.node = node.id;
@@ -322,7 +322,7 @@ private:
     if (outcome.found.id && outcome.found.id != id)
       correct_node_id(id, outcome);
     else if (outcome.handle)
-      attach_node(id, outcome.handle, false);
+      attach_node(id, outcome.handle, /*local=*/false);
     else
       delayed_send(
         this, outcome.is_rejected ? std::max(config_.reconnect_delay, unauthorized_delay) : config_.reconnect_delay,
@@ -336,7 +336,7 @@ private:
     if (auto& known = nodes_[outcome.found.id]; !known.handle) {
       std::swap(known, replaced);
       known.name = outcome.found.name;
-      attach_node(outcome.found.id, outcome.handle, false);
+      attach_node(outcome.found.id, outcome.handle, /*local=*/false);
     }
     caf::anon_send_exit(replaced.connector, caf::exit_reason::user_shutdown);
   }

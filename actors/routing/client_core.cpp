@@ -390,7 +390,7 @@ void client_core::route(request_number number, pending_request& request) {
     request.partition = map_ ? routes_.find(request.spec.key_hash) : std::nullopt;
   }
   if (request.partition)
-    return enqueue(number, request, false);
+    return enqueue(number, request, /*at_front=*/false);
   unrouted_requests_.insert(number);
   refresh_.is_needed = true;
 }
@@ -446,9 +446,9 @@ raft_id client_core::next_host(partition_id partition, bool may_lead) {
 /// Prefers hosts in this process.
 raft_id client_core::next_local_host(partition_id partition) {
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (auto node = next_host(partition, false); nodes_.at(node))
+    if (auto node = next_host(partition, /*may_lead=*/false); nodes_.at(node))
       return node;
-  return next_host(partition, false);
+  return next_host(partition, /*may_lead=*/false);
 }
 
 /// Returns the node for a request; unset if the request must wait.
@@ -624,7 +624,7 @@ void client_core::on_attempt_failed(request_map::iterator at, raft_id node, cons
     forget_leader(queue, node);
     queue.not_before = now_ + options_.backoff_min;
   }
-  enqueue(number, request, true);
+  enqueue(number, request, /*at_front=*/true);
 }
 
 /// Only the first rejection by a former leader counts.

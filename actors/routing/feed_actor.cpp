@@ -183,11 +183,11 @@ bool feed_position::is_after(partition_id partition, log_index index, std::uint3
 }
 
 feed_position feed_position::earliest(const feed_position& other) const {
-  return feed_position{combined(cursors_, other.cursors_, false)};
+  return feed_position{combined(cursors_, other.cursors_, /*pick_later=*/false)};
 }
 
 feed_position feed_position::latest(const feed_position& other) const {
-  return feed_position{combined(cursors_, other.cursors_, true)};
+  return feed_position{combined(cursors_, other.cursors_, /*pick_later=*/true)};
 }
 
 feed_position feed_position::around(std::uint32_t key_hash) const {

@@ -274,7 +274,7 @@ private:
       return reject(id, status::stopping, "this node has ended");
     auto attempt = begin_attempt(open);
     auto on_error = [=, this](const caf::error&) {
-      on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
+      on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, /*was_local=*/false);
     };
     if (!may_forward(open.app_request))
       share_->release(std::exchange(open.cost, {}));
@@ -283,7 +283,7 @@ private:
       request(caf::actor_cast<log_actor>(node), caf::infinite, std::move(app_request))
         .then(
           [=, this](application_response_to<Request>& response) {
-            on_reply(id, attempt, reply_with(std::move(response)), false);
+            on_reply(id, attempt, reply_with(std::move(response)), /*was_local=*/false);
           },
           on_error);
     };
@@ -303,8 +303,9 @@ private:
       return send_to_leader(id);
     auto attempt = begin_attempt(open);
     request(local, caf::infinite, query{read})
-      .then([=, this](query_result& response) { on_reply(id, attempt, reply_with(std::move(response)), true); },
-            [=, this](const caf::error&) { on_reply(id, attempt, {}, true); });
+      .then([=, this](
+              query_result& response) { on_reply(id, attempt, reply_with(std::move(response)), /*was_local=*/true); },
+            [=, this](const caf::error&) { on_reply(id, attempt, {}, /*was_local=*/true); });
   }
 
   void send_to_leader(std::uint64_t id) {
@@ -316,9 +317,9 @@ private:
       return propose_locally(id);
     auto attempt = begin_attempt(open);
     request(parts_.caller, caf::infinite, forwarded_request{open.app_request})
-      .then([=, this](forwarded_reply& reply) { on_reply(id, attempt, std::move(reply), false); },
+      .then([=, this](forwarded_reply& reply) { on_reply(id, attempt, std::move(reply), /*was_local=*/false); },
             [=, this](const caf::error&) {
-              on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
+              on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, /*was_local=*/false);
             });
   }
 

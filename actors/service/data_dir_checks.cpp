@@ -24,7 +24,7 @@ bool is_writable(const std::filesystem::path& path, bool creates_parents) {
   if (errno != ENOENT || path == ".")
     return false;
   auto parent = path.has_parent_path() ? path.parent_path() : ".";
-  return creates_parents ? is_writable(parent, true) : ::access(parent.c_str(), W_OK) == 0;
+  return creates_parents ? is_writable(parent, /*creates_parents=*/true) : ::access(parent.c_str(), W_OK) == 0;
 }
 
 failure_or<done> check_machine(const service_machine& machine, const data_directory& files,
@@ -79,7 +79,7 @@ wal_factory log_of(const options& opts, const data_directory& files) {
 }
 
 failure_or<data_directory> prepare_files(const options& opts, const service_machine& machine) {
-  auto files = open_data_dir(opts, true);
+  auto files = open_data_dir(opts, /*creates=*/true);
   if (!files || opts.wal_adapter == "memory")
     return files;
   if (auto complete = check_log_and_store(opts, machine, *files); !complete)
@@ -96,19 +96,19 @@ failure_or<data_directory> prepare_files(const options& opts, const service_mach
 }
 
 failure_or<std::string> check_files(const options& opts, std::optional<service_machine> machine) {
-  if (std::error_code ignored;
-      !opts.log_file.empty()
-      && (std::filesystem::is_directory(opts.log_file, ignored) || !is_writable(opts.log_file, false)))
+  if (std::error_code ignored; !opts.log_file.empty()
+                               && (std::filesystem::is_directory(opts.log_file, ignored)
+                                   || !is_writable(opts.log_file, /*creates_parents=*/false)))
     return failure{status::invalid_argument, "--log-file '" + opts.log_file
                                                + "' cannot be written: name a file in an existing, writable directory"};
-  auto files = open_data_dir(opts, false);
+  auto files = open_data_dir(opts, /*creates=*/false);
   if (!files)
     return files.error();
   auto no_log = "There is no log in '" + opts.raft.data_dir + "' yet.";
   if (opts.wal_adapter == "memory")
     return no_log;
   auto has_log = may_hold_log(files->log());
-  if (!has_log && !is_writable(opts.raft.data_dir, true))
+  if (!has_log && !is_writable(opts.raft.data_dir, /*creates_parents=*/true))
     return files->unusable("this user cannot create it or write to it. Change its permissions, or --data-dir");
   auto report = has_log ? inspect_offline(log_of(opts, *files)) : failure_or<recovery_report>{recovery_report{}};
   if (!report)

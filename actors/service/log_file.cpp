@@ -98,7 +98,7 @@ std::string json_log_line(const spdlog::details::log_msg& line) {
   auto fraction = line.time.time_since_epoch() / std::chrono::milliseconds{1} % 1000;
   auto quote = [](spdlog::string_view_t text) {
     return nlohmann::json(std::string{text.data(), text.size()})
-      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      .dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
   };
   return "{\"time\":\"" + (seconds + std::to_string(1000 + fraction).substr(1))
          + "Z\",\"level\":" + quote(spdlog::level::to_string_view(line.level))

@@ -298,7 +298,7 @@ int run_service(int argc, char** argv, const std::function<void(service&)>& run,
   occupy_standard_descriptors();
   raise_descriptor_limit(65'536); // the node reserves none for the store's table files
   server::options options;
-  return server::exit_status_of(options, false, [&] {
+  return server::exit_status_of(options, /*has_log_file=*/false, [&] {
     options = server::parse({argv, argv + argc}, definition);
     if (options.check_only)
       throw server::early_exit{0,

@@ -159,9 +159,9 @@ rocksdb::Status resume_keeping_files(auto& db) {
   if (outcome.ok() && ROCKSDB_MAJOR < 8)
     return outcome; // it has released all holds, and a new one would belong to a compaction that has just failed
   if constexpr (requires {
-                  db.EnableFileDeletions(false);
+                  db.EnableFileDeletions(/*force=*/false);
                 }) // older releases would otherwise override RocksDB's own hold
-    db.EnableFileDeletions(false).PermitUncheckedError();
+    db.EnableFileDeletions(/*force=*/false).PermitUncheckedError();
   else
     db.EnableFileDeletions().PermitUncheckedError();
   return outcome;
@@ -591,7 +591,8 @@ std::uint64_t database::digest_of(const std::string& prefix, const std::vector<s
     std::array<rocksdb::Status, batch> outcomes;
     for (std::size_t i = 0; i < count; ++i)
       slices[i] = full_keys[i].assign(prefix).append(keys[first + i]);
-    db_->MultiGet(options, db_->DefaultColumnFamily(), count, slices.data(), records.data(), outcomes.data(), true);
+    db_->MultiGet(options, db_->DefaultColumnFamily(), count, slices.data(), records.data(), outcomes.data(),
+                  /*sorted_input=*/true);
     for (std::size_t i = 0; i < count; ++i)
       if (!outcomes[i].IsNotFound()) {
         require_ok(with_partition(outcomes[i], prefix));

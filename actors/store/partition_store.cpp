@@ -563,7 +563,7 @@ import_result partition_store::handle(const import_range& part) {
   if (!part.what.routed)
     return {false, "the store moves rows only between partitions that own keys"};
   auto found = unpack(part.data);
-  if (auto reason = validate_import(found, true))
+  if (auto reason = validate_import(found, /*is_complete=*/true))
     return {false, *reason};
   if (!std::ranges::all_of(found->rows, [&](const auto& x) { return part.what.range.contains(key_hash_of(x.first)); }))
     return {false, "the data have rows outside of the keys " + to_string(part.what.range)};

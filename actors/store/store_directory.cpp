@@ -56,7 +56,8 @@ void count_rebuild(rocksdb::Env& env, const std::string& file) {
     throw std::runtime_error{"the limit of " + std::to_string(rebuilds_max)
                              + " rebuilds in 24 hours is reached. Replace the disk, or delete " + file
                              + " to allow more"};
-  throw_on_io_error(rocksdb::WriteStringToFile(&env, recent + std::to_string(now) + "\n", file + ".new", true));
+  throw_on_io_error(
+    rocksdb::WriteStringToFile(&env, recent + std::to_string(now) + "\n", file + ".new", /*should_sync=*/true));
   throw_on_io_error(env.RenameFile(file + ".new", file));
 }
 

@@ -162,9 +162,9 @@ void copy_state(machine_under_test& from, machine_under_test& to, log_index inde
     cursor = part.cursor;
     unsent += part.data.view();
     if (unsent.size() > 1)
-      send(unsent.size() / 2, false);
+      send(unsent.size() / 2, /*last=*/false);
   }
-  send(unsent.size(), true);
+  send(unsent.size(), /*last=*/true);
   caf::anon_send(from.machine().full, end_export{first, 1});
 }
 

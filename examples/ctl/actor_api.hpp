@@ -89,7 +89,7 @@ public:
         throw rejection(what + " was applied, but its workflow failed: " + response.reason);
       if (response.code == "not_yet")
         throw rejection(response.reason);
-      auto problem = actor_json::parse(response.content, nullptr, false);
+      auto problem = actor_json::parse(response.content, nullptr, /*allow_exceptions=*/false);
       if (is_write && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
         throw command_exit{exit_status::outcome_unknown,
                            what + " has an unknown outcome: " + response.reason + ". " + write.advice};

@@ -376,11 +376,11 @@ void list_actor_problems(const options& opts) {
 }
 
 void retry_actor_problems(const options& opts) {
-  resolve_problems(opts, false);
+  resolve_problems(opts, /*deletes=*/false);
 }
 
 void delete_actor_problems(const options& opts) {
-  resolve_problems(opts, true);
+  resolve_problems(opts, /*deletes=*/true);
 }
 
 } // namespace ctl

@@ -159,7 +159,7 @@ private:
     refresh();
     copier_.renew_archive(name_, *current_, sealed_ms_);
     try {
-      copier_.copy_logs(*current_, false);
+      copier_.copy_logs(*current_, /*shows_progress=*/false);
     } catch (const copy_failure& failed) {
       if (!failed.is_gap)
         throw;
@@ -219,7 +219,7 @@ private:
   void close_current(std::uint64_t milliseconds) {
     current_->milliseconds = std::max(current_->milliseconds, milliseconds);
     try {
-      copier_.copy_logs(*current_, false);
+      copier_.copy_logs(*current_, /*shows_progress=*/false);
       value_or_exit(current_->writer.seal(current_->milliseconds));
     } catch (const copy_failure& failed) {
       abandon_current(failed.text());

@@ -272,7 +272,7 @@ void backup_copier::copy_logs(open_backup& to, bool shows_progress) {
 
 void backup_copier::complete(open_backup& backup) {
   retry([&] {
-    copy_logs(backup, true);
+    copy_logs(backup, /*shows_progress=*/true);
     status_line.show("verifying");
     auto sealed = backup.writer.seal(backup.milliseconds);
     if (!sealed && sealed.error().code == status::errored) // a later time may be consistent

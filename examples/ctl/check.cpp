@@ -86,7 +86,7 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   std::vector<state_digests> digests;
   std::string missing;
   for (const auto& [node, response, is_ahead] : all) {
-    auto digest = nlohmann::json::parse(response.content, nullptr, false);
+    auto digest = nlohmann::json::parse(response.content, nullptr, /*allow_exceptions=*/false);
     if (response.ok() && digest.is_object() && digest["size"].is_number_unsigned())
       digests.push_back({node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
                          digest["size"].get<std::uint64_t>()});

@@ -82,7 +82,7 @@ CLI::Option* add_repeatable(CLI::App& command, const char* name, const char* lab
 /// Restricts unsigned options to decimal numbers. CLI11 would parse -1 as the maximum value and 010 as 8.
 void require_decimal_numbers(CLI::App& command) {
   for (auto* option : command.get_options()) {
-    auto name = option->get_name(true);
+    auto name = option->get_name(/*positional=*/true);
     auto is_partition = name == "PARTITION" || name == "SURVIVOR" || name == "SOURCE" || name == "--partition";
     auto normalize = [is_partition](std::string& text) -> std::string {
       std::uint64_t number = 0;
@@ -641,9 +641,10 @@ private:
       auto assign = [&args, parameter](const std::string& input) { args.parameters[parameter] = input; };
       return command->add_option_function<std::string>(option, assign, text)->check(not_empty_);
     };
-    auto* suspend = add_repair("suspend", "Stop running the code of an actor or a type. Nothing is lost", true);
+    auto* suspend =
+      add_repair("suspend", "Stop running the code of an actor or a type. Nothing is lost", /*allows_type=*/true);
     add_parameter(suspend, "--reason", "reason", "Shown to callers and in findings")->option_text("TEXT");
-    add_repair("resume", "End the suspension of an actor, or of a type and its handlers", true)
+    add_repair("resume", "End the suspension of an actor, or of a type and its handlers", /*allows_type=*/true)
       ->add_flag("--all", args.resumes_all, "Resume the type and each of its suspended actors")
       ->excludes("NAME");
     auto* set = add_repair("set", "Overwrite fields of an actor's state");

@@ -125,7 +125,7 @@ std::string command_path(const CLI::App& command) {
 std::string usage_of(const CLI::App& command) {
   auto text = command_path(command) + (commands_of(command).empty() ? "" : " COMMAND");
   for (const auto* argument : arguments_of(command)) {
-    auto name = argument->get_name(true) + (argument->get_expected_max() > 1 ? "..." : "");
+    auto name = argument->get_name(/*positional=*/true) + (argument->get_expected_max() > 1 ? "..." : "");
     text += argument->get_required() ? " " + name : " [" + name + "]";
   }
   for (const auto* option : named_options_of(command))
@@ -140,7 +140,7 @@ std::string help_of(const command_line& cli, const CLI::App& command) {
   for (const auto* inner : commands_of(command))
     commands.add(inner->get_group(), inner->get_name(), inner->get_description() + "\n" + command_words(*inner, ", "));
   for (const auto* argument : arguments_of(command))
-    others.add("Arguments", argument->get_name(true), argument->get_description());
+    others.add("Arguments", argument->get_name(/*positional=*/true), argument->get_description());
   for (const auto* option : named_options_of(command))
     if (is_top || option != command.get_help_ptr())
       others.add(option->get_group(), label_of(*option), option->get_description());

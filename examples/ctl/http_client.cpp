@@ -25,7 +25,7 @@ std::uint64_t numeric_header(const httplib::Response& from, const char* header) 
 
 /// Extracts a field from an error response.
 std::string problem_field(const std::string& body, const char* name, const std::string& fallback) {
-  auto content = nlohmann::json::parse(body, nullptr, false);
+  auto content = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
   return content.is_object() ? content.value(name, fallback) : fallback;
 }
 

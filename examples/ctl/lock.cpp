@@ -32,7 +32,7 @@ std::optional<held_lock> try_lock(const kv::store& keys, const std::string& name
     return held_lock{*written, requested_at};
   if (kv::rejection_of(written.error()) == kv::rejection_code::changed)
     return std::nullopt;
-  throw store_error("the request for the lock " + name, written.error(), true);
+  throw store_error("the request for the lock " + name, written.error(), /*writes=*/true);
 }
 
 held_lock await_lock(const kv::store& keys, const options& opts, std::chrono::milliseconds ttl) {
@@ -50,7 +50,7 @@ held_lock await_lock(const kv::store& keys, const options& opts, std::chrono::mi
         throw rejection("another process holds the lock, so the command did not run. See: kommanderctl get "
                         + opts.key);
       if (!next->ok() && is_first)
-        throw store_error("the wait for the lock " + opts.key, next->error(), false);
+        throw store_error("the wait for the lock " + opts.key, next->error(), /*writes=*/false);
       if (!next->ok())
         break;
       const auto& events = next->value().events;

@@ -191,8 +191,8 @@ private:
     auto reason = command_path(*command_) + " has no option " + name;
     auto bare = name.substr(std::min(name.find_first_not_of('-'), name.size()));
     for (const auto* argument : arguments_of(*command_))
-      if (CLI::detail::to_lower(argument->get_name(true)) == bare)
-        usage_error(reason + ". Give " + argument->get_name(true) + " as an argument");
+      if (CLI::detail::to_lower(argument->get_name(/*positional=*/true)) == bare)
+        usage_error(reason + ". Give " + argument->get_name(/*positional=*/true) + " as an argument");
     if (name == "--prefix" && command_->get_name() == "get")
       usage_error(reason + ". The keys with a prefix: kommanderctl list PREFIX");
     word_list names;

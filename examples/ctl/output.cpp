@@ -141,7 +141,8 @@ std::string escaped_json(std::string_view json) {
       result += character;
       continue;
     }
-    auto ascii = nlohmann::json(character).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+    auto ascii =
+      nlohmann::json(character).dump(-1, ' ', /*ensure_ascii=*/true, nlohmann::json::error_handler_t::replace);
     result += ascii.substr(1, ascii.size() - 2);
   }
   return result;

@@ -69,7 +69,7 @@ public:
 
   /// Returns single-line JSON. Invalid UTF-8 becomes U+FFFD, because JSON cannot represent it.
   [[nodiscard]] std::string json() const {
-    return escaped_json(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    return escaped_json(json_.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace));
   }
 
   [[nodiscard]] tone colour() const noexcept {

@@ -149,7 +149,7 @@ void require_same_job(const std::string& path, const job_definition& stored, con
 /// Saves the list, unless the job exists. Returns its definition.
 job_definition prepare_job(const options& opts, actor_api_client& api, send_job& job) {
   const auto& args = opts.send_all;
-  auto content = actor_json::parse(opts.text.empty() ? "{}" : opts.text, nullptr, false);
+  auto content = actor_json::parse(opts.text.empty() ? "{}" : opts.text, nullptr, /*allow_exceptions=*/false);
   if (!content.is_object())
     throw wrong_usage("JSON must be an object with the fields of the message, such as '{\"cents\": 500}'");
   if (opts.store.idempotency_key.size() > job_key_bytes_max)
@@ -189,7 +189,7 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
 
 /// Applies a response to the message. Returns false if the request should be retried at once.
 bool take_response(job_message& message, const http_result& response) {
-  auto problem = actor_json::parse(response.content, nullptr, false);
+  auto problem = actor_json::parse(response.content, nullptr, /*allow_exceptions=*/false);
   std::string result = problem.is_object() ? problem.value("outcome", "unknown") : "unknown";
   message.reason = response.code == "accepted" ? "" : response.reason;
   if (response.ok() || result == "applied") { // with a reason, its workflow has failed

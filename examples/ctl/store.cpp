@@ -139,7 +139,7 @@ void commit_and_print(const options& opts, kv::transaction txn, const std::strin
   store_connection cluster{opts};
   auto written = cluster.keys(opts.timeout).commit(std::move(txn));
   if (!written)
-    throw store_error(what, written.error(), true);
+    throw store_error(what, written.error(), /*writes=*/true);
   if (opts.json)
     return print_now(json_line(kv::json_text(*written)));
   print_now(done + " at revision " + std::to_string(written->mod_revision.value())
@@ -157,7 +157,7 @@ void remove_keys(const kv::store& keys, const std::vector<kv::item>& items, std:
     if (each + 1 != items.end() && count < kv::transaction_keys_max && key_group_of(each[1]) == key_group_of(*each))
       continue;
     if (auto written = keys.commit(std::exchange(txn, {})); !written)
-      throw store_error("del of " + each->key, written.error(), true);
+      throw store_error("del of " + each->key, written.error(), /*writes=*/true);
     removed += count;
   }
 }
@@ -173,7 +173,7 @@ void delete_prefix(const options& opts) {
     for (kv::list_request request{.prefix = opts.key, .keys_only = true};;) {
       auto found = keys.list(request);
       if (!found)
-        throw store_error("the list", found.error(), false);
+        throw store_error("the list", found.error(), /*writes=*/false);
       remove_keys(keys, found->items, removed);
       if (!found->next)
         break;
@@ -246,7 +246,7 @@ void run_transaction(const options& opts) {
   auto text = is_literal ? opts.text : read_input("-", kv::json_bytes_max);
   auto txn = kv::parse_transaction(text);
   if (!txn)
-    throw store_error("the transaction", txn.error(), false);
+    throw store_error("the transaction", txn.error(), /*writes=*/false);
   commit_and_print(opts, std::move(txn).value(), "the transaction", "Committed");
 }
 
@@ -256,7 +256,7 @@ void get_value(const options& opts) {
   if (!found && kv::rejection_of(found.error()) == kv::rejection_code::missing)
     throw rejection("the key \"" + opts.key + "\" does not exist");
   if (!found)
-    throw store_error("get of " + opts.key, found.error(), false);
+    throw store_error("get of " + opts.key, found.error(), /*writes=*/false);
   if (opts.json)
     return print_now(json_line(kv::json_text(*found)));
   require_written(write_data(found->value));
@@ -270,7 +270,7 @@ void list_values(const options& opts) {
     request.limit = std::min<std::uint64_t>(remaining, kv::page_items_max);
     auto found = keys.list(request);
     if (!found)
-      throw store_error("the list", found.error(), false);
+      throw store_error("the list", found.error(), /*writes=*/false);
     std::string text;
     for (const auto& each : found->items)
       text += opts.json ? json_line(kv::json_text(each, !request.keys_only)) : item_line(each, !request.keys_only);
@@ -301,7 +301,7 @@ void watch_values(const options& opts) {
     }
     if (was_established)
       deadline = clock::now() + opts.timeout;
-    auto error = store_error("the watch", next.error(), false);
+    auto error = store_error("the watch", next.error(), /*writes=*/false);
     if (error.status == exit_status::unreachable && !request.position.empty())
       error.message += "\nTo continue it, add: --position=" + request.position;
     if (error.status != exit_status::unreachable || clock::now() >= deadline)

@@ -44,7 +44,7 @@ void store_cart(const std::string& file, const cart_changed& x, const effect_inf
     INSERT INTO carts VALUES(%Q, %lld, %Q) ON CONFLICT(name) DO UPDATE
       SET sequence = excluded.sequence, items = excluded.items
       WHERE excluded.sequence > sequence)";
-  auto items = nlohmann::json(x.items).dump(-1, ' ', false,
+  auto items = nlohmann::json(x.items).dump(-1, ' ', /*ensure_ascii=*/false,
                                             nlohmann::json::error_handler_t::replace);
   auto* query = sqlite3_mprintf(sql, call.actor.name.c_str(),
                                 static_cast<long long>(call.sequence), items.c_str());

@@ -46,8 +46,8 @@ failure_or<std::function<std::string()>> secure_https_client(ssl_ctx_st& context
   auto files = net::read_tls_files(settings);
   if (!files)
     return files.error();
-  auto created =
-    net::tls_context::make(settings, settings.mode == auth_mode::mutual_tls, true, *files, false, &context);
+  auto created = net::tls_context::make(settings, settings.mode == auth_mode::mutual_tls, /*admit_clients=*/true,
+                                        *files, /*request_client_certificate=*/false, &context);
   if (!created)
     return created.error();
   if (auto good = net::expect_host((*created)->rules(), *SSL_CTX_get0_param(&context), host); !good)

@@ -526,7 +526,7 @@ private:
   std::function<void(const failure&)> audit_if_unauthorized(std::string_view request_name, caller from) {
     return [this, request_name, from = std::move(from)](const failure& verdict) {
       if (verdict.code == status::unauthorized)
-        audit().reject(access_port::client, from, true, request_name, verdict.message);
+        audit().reject(access_port::client, from, /*is_authenticated=*/true, request_name, verdict.message);
     };
   }
 
@@ -556,7 +556,7 @@ private:
         return open.mapped().deliver(cause);
       auto page = cafx::take<applied_page>(*response).value_or(applied_page{});
       request_check{rules_->confine, from}.filter(page);
-      if (auto added = account_->add_response(page.entries.size(), true); !added)
+      if (auto added = account_->add_response(page.entries.size(), /*may_discard=*/true); !added)
         page = failed_response<applied_page>(added.error());
       open.mapped().deliver(std::move(page));
     };

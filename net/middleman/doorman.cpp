@@ -215,7 +215,7 @@ void doorman::launch() {
 void doorman::graceful_shutdown() {
   acceptor_.graceful_shutdown();
   connections_.clear();
-  detach(&loop_, false);
+  detach(&loop_, /*invoke_detach_message=*/false);
 }
 
 void doorman::remove_from_loop() {

@@ -227,8 +227,9 @@ void peer_link_impl::close_connection() {
     connection_->disconnect();
     connection_ = nullptr;
   } else if (remote_gateway_) {
-    settings_.access.loop->post(
-      [state = settings_.access.state, peer = remote_gateway_->node()] { state->connections.disconnect(peer, true); });
+    settings_.access.loop->post([state = settings_.access.state, peer = remote_gateway_->node()] {
+      state->connections.disconnect(peer, /*all=*/true);
+    });
   }
   if (remote_gateway_) {
     demonitor(remote_gateway_->address());
@@ -318,7 +319,7 @@ void peer_link_impl::on_rejection(const std::string& reason) {
   if (decode_peer_rejection(reason) == peer_rejection::not_a_member)
     return mark_down(text);
   report_rejection(text);
-  mark_down("rejected", true);
+  mark_down("rejected", /*is_logged=*/true);
 }
 
 /// The first welcome completes the handshake. The peer sends another when it has renewed its start record, or has
@@ -331,7 +332,7 @@ void peer_link_impl::on_welcome(const frame& received, const introduction& conte
   }
   auto before = peer_.renewals();
   if (!accept_identity(received.kind, content).empty())
-    return mark_down("rejected", true);
+    return mark_down("rejected", /*is_logged=*/true);
   if (is_first) {
     mark_up();
     learn_address(received.kind, content.address);
@@ -384,7 +385,7 @@ void peer_link_impl::on_hello(const frame& received, const introduction& content
   send_queue_.clear();
   // Close older connections of the same process.
   settings_.access.loop->post(
-    [state = settings_.access.state, peer = remote->node()] { state->connections.disconnect(peer, false); });
+    [state = settings_.access.state, peer = remote->node()] { state->connections.disconnect(peer, /*all=*/false); });
   remote_gateway_ = remote;
   monitor(remote_gateway_);
   protocol_.begin(received.epoch);

@@ -160,7 +160,7 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
   ++state_->counters.open;
   stream_.may_read = [this] { return may_read(); };
   if (limits_->resources)
-    stream_.on_written = [this] { account_output(0, false); };
+    stream_.on_written = [this] { account_output(0, /*has_backlog=*/false); };
   if (!limits_->token.empty())
     cafx::append(output_, token_packet(limits_->token));
   if (limits_->layers)
@@ -313,7 +313,7 @@ bool scribe::on_header(cafx::execution_context* context, const char* data, std::
       "it uses version " + std::to_string(version) + " of CAF's wire protocol, and this process version "
       + std::to_string(caf::io::basp::version) + ". Build all nodes and clients with the same generation of CAF");
   if (lacks_broker_route_) { // the peer has lost its older connection, but responses would still go there
-    state_->connections.disconnect(peer(), true);
+    state_->connections.disconnect(peer(), /*all=*/true);
     return false;
   }
   ++headers_in_last_read_;
@@ -524,7 +524,7 @@ void scribe::graceful_shutdown() {
     flush_now();
   disconnected_ = true;
   caf::io::network::shutdown_both(stream_.fd());
-  detach(&loop_, false);
+  detach(&loop_, /*invoke_detach_message=*/false);
 }
 
 void scribe::remove_from_loop() {

@@ -200,11 +200,12 @@ std::string tls_context::check_replacement(const tls_context& previous, bool mut
     return "it lacks the first address or host name of the previous one: a node at another address needs a restart";
   for (auto purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     auto is_needed = purpose == X509_PURPOSE_SSL_SERVER ? !before.client : mutual;
-    if (!is_needed || !previous.trust_error(previous, purpose, false).empty())
+    if (!is_needed || !previous.trust_error(previous, purpose, /*checks_time=*/false).empty())
       continue;
-    if (auto reason = trust_error(*this, purpose, true); !reason.empty())
+    if (auto reason = trust_error(*this, purpose, /*checks_time=*/true); !reason.empty())
       return reason;
-    if (!previous.trust_error(*this, purpose, false).empty() && !trust_error(previous, purpose, false).empty())
+    if (!previous.trust_error(*this, purpose, /*checks_time=*/false).empty()
+        && !trust_error(previous, purpose, /*checks_time=*/false).empty())
       return "it has another CA, and ca_file lacks the previous one: keep both in the file, until "
              "all nodes have new certificates";
   }

@@ -15,7 +15,7 @@ namespace {
 std::set<std::string> live_data_files(rocksdb::DB& db) {
   std::vector<std::string> names;
   std::uint64_t manifest_size = 0;
-  db.GetLiveFiles(names, &manifest_size, false).PermitUncheckedError(); // only a flush could fail
+  db.GetLiveFiles(names, &manifest_size, /*flush_memtable=*/false).PermitUncheckedError(); // only a flush could fail
   std::erase_if(names, [](const std::string& x) { return !x.ends_with(".sst") && !x.ends_with(".blob"); });
   return {names.begin(), names.end()};
 }

@@ -282,7 +282,7 @@ failure_or<done> rocksdb_log::set_metadata(const std::string& key, const std::st
     std::string record;
     wal_record::encode_metadata(record, key, value);
     batch.Put(wal_keys::key_for_metadata(key), record);
-    return commit(batch, true);
+    return commit(batch, /*is_metadata=*/true);
   });
 }
 

@@ -36,7 +36,7 @@ std::vector<std::uint64_t> segment_files_in(const std::string& path) {
 /// Opens a file and reads its header. An invalid header yields generation 0.
 failure_or<segment_ptr> open_segment(segment_disk& disk, const std::string& name) {
   auto found = std::make_shared<segment>();
-  if (auto error = disk.open(name, false, found->file); error != 0)
+  if (auto error = disk.open(name, /*is_new=*/false, found->file); error != 0)
     return disk_failure(name, "opened", error);
   found->size = std::filesystem::file_size(name);
   found->written = found->size;

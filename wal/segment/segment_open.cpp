@@ -51,7 +51,7 @@ failure_or<done> write_marker(segment_disk& disk, const std::string& name, std::
   std::error_code ignored;
   std::filesystem::remove(unfinished, ignored);
   file_ptr file;
-  auto error = disk.open(unfinished, true, file);
+  auto error = disk.open(unfinished, /*is_new=*/true, file);
   auto text = encode(log);
   iovec part{text.data(), text.size()};
   if (error == 0)
@@ -96,7 +96,7 @@ failure_or<done> segment_log::open_store(const segment_wal_options& options, std
   if (std::filesystem::exists(name)) {
     file_ptr file;
     std::string text;
-    auto error = disk->open(name, false, file);
+    auto error = disk->open(name, /*is_new=*/false, file);
     if (error == 0)
       error = disk->read(*file, 0, 4096, text);
     if (error != 0)

@@ -266,13 +266,13 @@ failure_or<segment_ptr> segment_store::create_file(std::uint64_t size) {
 /// Waits for a file descriptor if the process has none, because a failed write would stop partitions.
 int segment_store::open_new_file(const std::string& name, file_ptr& file) {
   constexpr std::chrono::milliseconds delay{20};
-  auto error = disk_->open(name, true, file);
+  auto error = disk_->open(name, /*is_new=*/true, file);
   if (error == EMFILE || error == ENFILE)
     component_logger("wal")->error(
       "the log in '{}' waits: the process has no free file descriptor. Start it with a higher "
       "limit (ulimit -n, LimitNOFILE)",
       path_);
-  for (; error == EMFILE || error == ENFILE; error = disk_->open(name, true, file))
+  for (; error == EMFILE || error == ENFILE; error = disk_->open(name, /*is_new=*/true, file))
     std::this_thread::sleep_for(delay);
   return error;
 }

@@ -125,7 +125,8 @@ failure_or<done> segment_log::erase_removed() {
     if (auto running = check_running(); !running)
       return running;
     auto rewritten = store_->rewrite([&] {
-      auto marked = advance_end_mark(store_->last_batch_sequence(), true); // the copies may include metadata
+      auto marked =
+        advance_end_mark(store_->last_batch_sequence(), /*is_metadata=*/true); // the copies may include metadata
       guard.unlock();
       std::this_thread::sleep_for(std::chrono::milliseconds{1}); // the mutex is not fair
       guard.lock();
@@ -141,7 +142,7 @@ failure_or<done> segment_log::set_metadata(const std::string& key, const std::st
     batch_.clear();
     batch_.put({action::metadata, {}, {}, key, 0},
                [&](std::string& out) { wal_record::encode_metadata(out, key, value); });
-    return commit(true);
+    return commit(/*is_metadata=*/true);
   });
 }
 

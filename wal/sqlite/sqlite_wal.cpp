@@ -98,7 +98,7 @@ failure_or<done> sqlite_log::write(std::span<const partition_write> writes) {
             return stored;
         return done{};
       };
-      if (auto committed = commit(*shards_[number], store_all, true); !committed)
+      if (auto committed = commit(*shards_[number], store_all, /*counts_as_sync=*/true); !committed)
         return committed;
       for (const auto& next : parts)
         cache_bounds(next.part->partition, next.after);
@@ -261,7 +261,7 @@ failure_or<done> sqlite_log::set_metadata(const std::string& key, const std::str
       into.put(wal_keys::key_for_metadata(key), record);
       return done{};
     };
-    return commit(*shards_.front(), put, false, true);
+    return commit(*shards_.front(), put, /*counts_as_sync=*/false, /*is_metadata=*/true);
   });
 }
 

@@ -99,7 +99,7 @@ void roster_manager::sync_partitions() {
     ++(is_watched ? watched_group_count_ : unsettled_group_count_);
     set_due(id, added->second, now_);
   };
-  add(system_partition, false);
+  add(system_partition, /*is_watched=*/false);
   auto watches = std::ranges::any_of(map_->roster.members, is_joining_read_only);
   for (auto next = groups_.begin(); next != groups_.end();)
     if (auto id = (next++)->first; map_->was_removed(id)) // the map may have pruned it
@@ -118,7 +118,7 @@ void roster_manager::drop_group(partition_id id) {
     return;
   auto& dropped = found->second;
   clear_caught_up(dropped);
-  set_settled(dropped, true);
+  set_settled(dropped, /*is_settled=*/true);
   set_due(id, dropped, std::nullopt);
   requests_.drop(dropped.request_id);
   watched_group_count_ -= dropped.is_watched ? 1 : 0;
@@ -144,7 +144,7 @@ void roster_manager::sync_roster() {
   auto& system = groups_.at(system_partition);
   if (!is_new || leaving_nodes_.empty() || !system.is_settled)
     return;
-  set_settled(system, false);
+  set_settled(system, /*is_settled=*/false);
   if (system.request_id == 0)
     set_due(system_partition, system, now_);
 }
@@ -227,7 +227,7 @@ void roster_manager::on_group_report(const request_context& request, const group
                          || matches(request.what == request_kind::interim ? interim_target() : target_);
   if (report.code != status::success || !report.settled || !is_as_requested) {
     if (report.code == status::success && request.what == request_kind::reconfigure)
-      set_settled(reporter, false);
+      set_settled(reporter, /*is_settled=*/false);
     clear_caught_up(reporter);
     set_due(request.partition, reporter,
             now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
@@ -249,7 +249,7 @@ void roster_manager::on_group_report(const request_context& request, const group
     others_may_change_ = true; // partition 0's group always goes first
     if (request.what == request_kind::reconfigure) {
       if (request.partition != system_partition || leaving_nodes_.empty() || request.version == version_)
-        set_settled(reporter, true);
+        set_settled(reporter, /*is_settled=*/true);
       else
         set_due(system_partition, reporter, now_); // see `sync_roster`
     } else if (only_system_group_pending_) {
@@ -311,7 +311,7 @@ void roster_manager::update_learners(partition_id id, group& reporter, const gro
 /// The learners' lag is unknown until the group responds again.
 void roster_manager::clear_caught_up(group& state) {
   while (!state.caught_up.empty())
-    set_caught_up(state, state.caught_up.begin()->first, false);
+    set_caught_up(state, state.caught_up.begin()->first, /*is_caught_up=*/false);
 }
 
 void roster_manager::set_caught_up(group& reporter, raft_id id, bool is_caught_up) {

@@ -113,7 +113,7 @@ private:
     from.items.erase(found);
     --from.count;
     from.load -= info.operations_per_second;
-    put(move.to, info, false);
+    put(move.to, info, /*movable=*/false);
   }
 
   const balance_options& options_;

@@ -694,7 +694,7 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
 }
 
 openapi query_operation(const std::string& id, const std::string& summary, const std::string& body_schema) {
-  auto operation = openapi_operation(id, summary, json_of_rows({}, nullptr, false), openapi::array());
+  auto operation = openapi_operation(id, summary, json_of_rows({}, nullptr, /*is_count=*/false), openapi::array());
   operation["requestBody"]["content"]["application/json"]["schema"] = openapi::parse(body_schema);
   return operation;
 }
@@ -889,7 +889,7 @@ public:
                                        "Finds actors of the type " + index.type + " by " + index.fields,
                                        schema_of_query(&index, reads));
       add("POST", path, access_level::read, operation,
-          [&index, reads](const route_call& route) { serve_query(route, index, true, reads); });
+          [&index, reads](const route_call& route) { serve_query(route, index, /*is_offered=*/true, reads); });
     }
     auto operation =
       query_operation("findActors", "Finds actors through an offered index or, with the grant inspect, through any",

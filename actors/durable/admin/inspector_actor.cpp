@@ -239,11 +239,11 @@ private:
   }
 
   void serve(const retry_problem& message, deadline end, result_callback<operation_result> finish) {
-    send_resolve(message.id, false, end, std::move(finish));
+    send_resolve(message.id, /*discard=*/false, end, std::move(finish));
   }
 
   void serve(const delete_problem& message, deadline end, result_callback<operation_result> finish) {
-    send_resolve(message.id, true, end, std::move(finish));
+    send_resolve(message.id, /*discard=*/true, end, std::move(finish));
   }
 
   void serve(const count_actors&, deadline end, result_callback<actor_counts> finish) {

@@ -590,7 +590,7 @@ private:
       case form::timestamp: return json::object({{"type", "string"}, {"description", "milliseconds.counter@node"}});
       case form::table: return schema_of_field("rows", schema_of_type("integer"));
       case form::structure: return make_struct(type);
-      case form::pair: return make_fields(type, true);
+      case form::pair: return make_fields(type, /*are_required=*/true);
       case form::tuple:
       case form::array: return make_fixed_elements(type);
       case form::optional: return make_optional(type);
@@ -662,7 +662,7 @@ private:
   }
 
   json make_map(const shape& type) {
-    auto elements = make_fields(type, true);
+    auto elements = make_fields(type, /*are_required=*/true);
     if (!has_plain_keys(type))
       return schema_of_array(std::move(elements));
     auto object = json::object({{"type", "object"}, {"additionalProperties", elements["properties"]["value"]}});

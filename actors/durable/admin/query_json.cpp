@@ -26,8 +26,8 @@ T value_or_throw_failure(failure_or<T> found, const std::string& context = {}) {
 
 void require_in_query(bool is_valid, const char* name, const query_document& value, const char* rule) {
   if (!is_valid)
-    throw invalid_argument(
-      fmt::format("\"{}\" is {}, but must be {}", name, value.dump(-1, ' ', true).substr(0, 60), rule));
+    throw invalid_argument(fmt::format("\"{}\" is {}, but must be {}", name,
+                                       value.dump(-1, ' ', /*ensure_ascii=*/true).substr(0, 60), rule));
 }
 
 /// A shell or a form has only strings, and does not know the types of the fields. So a string may stand for a `bool` and

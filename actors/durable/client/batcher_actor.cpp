@@ -443,7 +443,7 @@ std::shared_ptr<void> submit_cancellable(const batcher_ptr& batcher, durable::wa
   next.caller = std::move(options.caller);
   next.on_waiting = std::move(options.on_waiting);
   submit(batcher, std::move(next), link);
-  return {link.get(), [to = batcher->actor, link](void*) { signal_wait(to.address(), link, true); }};
+  return {link.get(), [to = batcher->actor, link](void*) { signal_wait(to.address(), link, /*cancels=*/true); }};
 }
 
 /// Returns the exception message if the listener throws.
@@ -585,12 +585,12 @@ std::shared_ptr<void> watch_packed(const batcher_ptr& batcher, durable_id to, pa
     std::lock_guard guard{link->mutex};
     if (link->is_cancelled)
       return;
-    auto thrown = call_listener(own, next, [link, address] { signal_wait(address, link, false); });
+    auto thrown = call_listener(own, next, [link, address] { signal_wait(address, link, /*cancels=*/false); });
     if (!thrown || !next || link->is_cancelled)
       return;
     call_listener(
       own, failure{status::result_lost, "the watch cannot read a result, or its listener threw: " + *thrown}, [] {});
-    signal_wait(address, link, true);
+    signal_wait(address, link, /*cancels=*/true);
   };
   return submit_cancellable(batcher, {std::move(to), {std::move(read)}, std::move(callback)}, std::move(options), link);
 }

@@ -213,8 +213,8 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
   } else if (result) {
     on_result(queue, *result, now);
   } else {
-    on_failure(queue, {status::result_lost, "the leader's response is unreadable: " + result.error().message}, false,
-               now);
+    on_failure(queue, {status::result_lost, "the leader's response is unreadable: " + result.error().message},
+               /*is_final=*/false, now);
   }
   auto is_handled = result && result->code == request_batch_status::handled;
   if (!queue.requests.empty() && (result ? result->error.code : result.error().code) == status::proposal_queue_full) {
@@ -274,7 +274,7 @@ void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_respon
                 responses[i].code == status::proposal_queue_full ? backlog_retry_after : millis{0}},
         now);
   if (responses.empty())
-    return on_failure(queue, {status::errored, "the leader did not handle any request"}, false, now);
+    return on_failure(queue, {status::errored, "the leader did not handle any request"}, /*is_final=*/false, now);
   queue.failures = queue.timeouts = 0;
   queue.cause.reset();
   queue.retry_at = now;

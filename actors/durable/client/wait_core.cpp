@@ -65,14 +65,21 @@ void wait_core::waiter::emit(const bytes& result, std::uint64_t hash) {
 
 std::uint64_t wait_core::add(wait_request request, failure_or<bytes> first, time_point started_at, time_point now) {
   auto code = first ? status::success : first.error().code;
-  if (request.limit ? code != status::not_yet && code != status::accepted : !first && is_permanent(code))
-    return request.callback(std::move(first)), 0;
+  // A call ends with any response but these two. A watch, which has no limit, ends only with a permanent error.
+  auto is_pending = code == status::not_yet || code == status::accepted;
+  auto is_final = request.limit ? !is_pending : !first && is_permanent(code);
+  if (is_final) {
+    request.callback(std::move(first));
+    return 0;
+  }
   waiter next{std::move(request)};
   next.content.trace = {}; // waiters share their rereads, which repeat without limit
   if (code == status::accepted) {
     auto rest = decode<continuation>(bytes{first.error().message});
-    if (!rest)
-      return next.callback(failure{code, "the request was applied, but " + rest.error().message}), 0;
+    if (!rest) {
+      next.callback(failure{code, "the request was applied, but " + rest.error().message});
+      return 0;
+    }
     next.content = {std::move(rest->read)};
     next.incarnation = rest->incarnation;
     next.is_promise = rest->is_promise;
@@ -82,8 +89,10 @@ std::uint64_t wait_core::add(wait_request request, failure_or<bytes> first, time
     next.fail(next.timeout_error());
     return 0;
   }
-  if (auto error = check_capacity(next, now))
-    return next.fail(*error), 0;
+  if (auto error = check_capacity(next, now)) {
+    next.fail(*error);
+    return 0;
+  }
   auto id = ++last_id_;
   auto& added = waiters_.emplace(id, std::move(next)).first->second;
   usage_[added.caller].count += 1;

@@ -416,7 +416,8 @@ effect_submitter spawn_effect_executor(const raft_actor& node, const application
   auto& system = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
   port->receiver =
     executor_actor{system.spawn<effect_executor>(node.address(), &app, std::move(counters), std::move(threads), port)};
-  std::shared_ptr<void> lifetime{nullptr, [port](void*) { port->post([port] { port->self->quit(); }, true); }};
+  std::shared_ptr<void> lifetime{nullptr,
+                                 [port](void*) { port->post([port] { port->self->quit(); }, /*is_last=*/true); }};
   return [port, lifetime](effect_job job, caf::actor_addr host) {
     port->post([port, job = std::move(job), host = std::move(host)]() mutable {
       port->self->submit(std::move(job), std::move(host));

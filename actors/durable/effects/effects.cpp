@@ -79,7 +79,7 @@ void handler_invoker::record_attempt(const std::string& row, effect_row effect, 
     post_commit_.permit = context_.app->effect_dispatch->try_enter();
   if (!post_commit_.permit) {
     effect.is_dispatched = false;
-    return rows_.put(row, encode(effect), now(), effect.failures != 0);
+    return rows_.put(row, encode(effect), {.due = now(), .listed = effect.failures != 0});
   }
   const auto* handler = context_.app->find_effect(effect.effect.type);
   ++effect.attempts;
@@ -90,7 +90,7 @@ void handler_invoker::record_attempt(const std::string& row, effect_row effect, 
     effect.last_error = std::string{"the leader has no handler for this effect"}
                         + (handler != nullptr ? " that returns a value" : "")
                         + "; set one with durable_options::on_effect";
-  rows_.put(row, encode(effect), deadline, effect.failures != 0 || !effect.is_dispatched);
+  rows_.put(row, encode(effect), {.due = deadline, .listed = effect.failures != 0 || !effect.is_dispatched});
   if (effect.is_dispatched)
     actions.effects.insert_or_assign(row, std::move(effect));
 }
@@ -146,7 +146,7 @@ void actor_batch::retry_effect(const std::string& name, effect_row effect) {
   if (is_used_up(policy, effect.failures + 1))
     lease_end += policy.timeout;
   if (effect.is_dispatched && now() < lease_end)
-    return rows_.put(name, encode(effect), lease_end, effect.failures != 0);
+    return rows_.put(name, encode(effect), {.due = lease_end, .listed = effect.failures != 0});
   if (effect.is_dispatched && policy.attempts != 0) {
     ++effect.failures;
     effect.last_error = "its result was lost, as in a crash or a leader change";
@@ -166,7 +166,7 @@ actor_response actor_batch::renew_lease(const effect_result& heartbeat) {
   }
   auto lease_end = now() + attempt_lease;
   if (effect->is_dispatched && effect->attempt_id == heartbeat.attempt && stored->deadline < lease_end)
-    rows_.put(heartbeat.row, *stored->value, lease_end, stored->listed);
+    rows_.put(heartbeat.row, *stored->value, {.due = lease_end, .listed = stored->listed});
   return {};
 }
 
@@ -195,7 +195,7 @@ input_result actor_batch::handle(const effect_result& input) {
   if (effect->outcome)
     deliver_effect(input.row, *std::move(effect));
   else
-    rows_.put(input.row, encode(*effect), retry_at, effect->failures != 0);
+    rows_.put(input.row, encode(*effect), {.due = retry_at, .listed = effect->failures != 0});
   return {};
 }
 
@@ -214,7 +214,7 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
   effect.last_error =
     truncate_reason("the effect has ended, but " + describe_input(effect.effect.type, kind) + " waits: " + blocker);
   ++effect.attempts;
-  rows_.put(name, encode(effect), redispatch_deadline(context_, effect), true);
+  rows_.put(name, encode(effect), {.due = redispatch_deadline(context_, effect), .listed = true});
 }
 
 /// With a commit for each, a purged queue would hold up new ordered effects for minutes.

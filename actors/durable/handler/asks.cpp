@@ -161,8 +161,9 @@ void actor_batch::probe_asks(const std::string& first) {
     auto number = message_number(next->name);
     post(ask.receiver, {.message = {ask.message, {}}, .ask = number, .is_probe = true});
     ask.probed_for = salvage_time;
-    rows_.put(next->name, encode(ask),
-              wait_index_key(row_kind::ask, rows_.actor().type, time_of(hlc_timestamp{number})), true);
+    rows_.put(
+      next->name, encode(ask),
+      {.due = wait_index_key(row_kind::ask, rows_.actor().type, time_of(hlc_timestamp{number})), .listed = true});
   }
 }
 

@@ -74,7 +74,8 @@ input_result actor_batch::handle(const resolve_request& input) {
   if (stored && parts.kind == row_kind::channel)
     rows_.scan_outbox(parts.peer(), decode_row<channel_row>(name, *stored->value).first,
                       [&](const std::string& oldest, const bytes& value) {
-                        return subject = row_change{oldest, value}, false;
+                        subject = row_change{oldest, value};
+                        return false;
                       });
   outcome_.needs_read_barrier = true;
   if (!stored || !stored->listed || parts.kind == row_kind::record
@@ -101,7 +102,8 @@ input_result actor_batch::handle(const resolve_request& input) {
   } else if (parts.kind == row_kind::dead_letter) {
     return retry_dead_letter(name, decode_row<dead_letter>(name, *stored->value));
   } else {
-    rows_.put(name, unpack_guarded(*stored->value).content, now(), true); // a guard would postpone the retry
+    rows_.put(name, unpack_guarded(*stored->value).content,
+              {.due = now(), .listed = true}); // a guard would postpone the retry
   }
   return actor_response{};
 }

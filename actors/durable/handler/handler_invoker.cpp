@@ -302,7 +302,7 @@ void handler_invoker::ask(durable_id to, packed message) {
   auto value = encode(ask_row{to, message.type, keeps_copy ? std::optional{message.payload} : std::nullopt});
   validate_and_post(std::move(to), std::move(message), number);
   rows_.put(rows_.ask_row_name(record_.incarnation, number), std::move(value),
-            wait_index_key(row_kind::ask, self().type, time_of(hlc_timestamp{number})), true);
+            {.due = wait_index_key(row_kind::ask, self().type, time_of(hlc_timestamp{number})), .listed = true});
 }
 
 void handler_invoker::check_receiver(const durable_id& to, const packed& message) const {
@@ -380,7 +380,7 @@ void handler_invoker::put_timer(std::string row, const timer_row& timer, bool is
   auto value = encode(timer);
   if (auto lag = context_.uncertainty(); is_relative && lag.count() > 0)
     value = context_.with_expiry_guard(value, timer.due - now(), timer.due + lag);
-  rows_.put(std::move(row), std::move(value), timer.due, timer.failures != 0);
+  rows_.put(std::move(row), std::move(value), {.due = timer.due, .listed = timer.failures != 0});
 }
 
 void handler_invoker::cancel(std::string_view name) {

@@ -104,7 +104,7 @@ promise_row handler_invoker::load_promise(std::uint64_t promise) const {
 
 void handler_invoker::put_promise(std::uint64_t promise, const promise_row& content) {
   auto age_key = wait_index_key(row_kind::promise, self().type, time_of(hlc_timestamp{promise}));
-  rows_.put(rows_.promise_row_name(promise), encode(content), age_key, true);
+  rows_.put(rows_.promise_row_name(promise), encode(content), {.due = age_key, .listed = true});
 }
 
 void handler_invoker::keep_result(const promise_ticket& ticket, millis retention) {

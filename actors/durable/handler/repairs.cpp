@@ -52,7 +52,7 @@ std::optional<actor_response> actor_batch::find_pause() const {
 void actor_batch::suspend(const incident& cause) {
   auto name = rows_.name(row_kind::suspension);
   if (auto earlier = rows_.load<incident>(name); !earlier || (earlier->handler.empty() && !cause.handler.empty())) {
-    rows_.put(name, encode(cause), now(), true);
+    rows_.put(name, encode(cause), {.due = now(), .listed = true});
     append_history({.source = history_source::event, .message = "suspend", .reason = cause.reason});
   }
   record_.is_suspended = true;

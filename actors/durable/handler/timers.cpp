@@ -55,18 +55,18 @@ void actor_batch::fire_timer(const std::string& name, timer_row timer) {
     next.due += ((now() - timer.due) / timer.period + 1) * timer.period;
   // First, because the handler may set or cancel it.
   if (is_periodic)
-    handlers_.put_timer(name, next, true);
+    handlers_.put_timer(name, next, /*is_relative=*/true);
   else
     rows_.erase(name);
   auto result = run_handler(history_source::timer, timer.message);
   if (is_applied(result))
     return;
   if (result.code == status::suspended)
-    return rows_.put(name, encode(timer), timer.due, timer.failures != 0);
+    return rows_.put(name, encode(timer), {.due = timer.due, .listed = timer.failures != 0});
   timer.last_error = result.payload.view();
   if (is_blocked(result)) {
     auto retry_at = context_.backoff_deadline(std::chrono::seconds{1}, timer.attempts++, std::chrono::seconds{30});
-    return rows_.put(name, encode(timer), retry_at, true);
+    return rows_.put(name, encode(timer), {.due = retry_at, .listed = true});
   }
   // It stays a timer rather than become a dead letter, so that `cancel`, a replacement and `destroy` still remove it.
   if (++timer.failures == 1)
@@ -75,7 +75,7 @@ void actor_batch::fire_timer(const std::string& name, timer_row timer) {
     return rows_.change({.name = name, .value = encode(timer), .listed = true});
   next.failures = timer.failures;
   next.last_error = std::move(timer.last_error);
-  handlers_.put_timer(name, next, true);
+  handlers_.put_timer(name, next, /*is_relative=*/true);
 }
 
 } // namespace kommander::durable

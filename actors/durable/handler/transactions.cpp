@@ -209,7 +209,7 @@ void actor_batch::store_intent(const prepare_request& request, const actor_recor
     intent.changes.push_back(std::move(change));
   }
   outcome_.post_commit = {};
-  rows_.put(rows_.name(row_kind::intent), encode(intent), transaction_index_key(), changes_indexes);
+  rows_.put(rows_.name(row_kind::intent), encode(intent), {.due = transaction_index_key(), .listed = changes_indexes});
   cast.intent = intent.id;
   outcome_.lock = std::make_shared<actor_lock>(actor_lock::of(intent));
   outcome_.lock->cast = cast;

@@ -138,7 +138,7 @@ void outbox::on_loaded(handle it, failure_or<channel_head>& loaded, const hlc_ti
     if (barrier.code == status::success)
       send(it, std::move(it->second.head), as_of);
     else
-      finish(it, false); // the message is spilled, and then retried at its deadline
+      finish(it, /*continues=*/false); // the message is spilled, and then retried at its deadline
   });
 }
 
@@ -197,14 +197,14 @@ void outbox::on_response(handle it, const failure_or<bytes>& response) {
                                                     {reported_problem::unavailable_partition});
     put_channel_row(it, row, 4 * push_retry_delay);
   }
-  finish(it, false);
+  finish(it, /*continues=*/false);
 }
 
 void outbox::on_result(handle it, const push_result& result) {
   auto& [id, state] = *it;
   const auto& head = state.head;
   if (result.is_stale)
-    return cleanup_.after_commit({}, [this, it] { finish(it, true); });
+    return cleanup_.after_commit({}, [this, it] { finish(it, /*continues=*/true); });
   auto unhandled =
     std::ranges::find_if(head.envelopes, [&](const auto& each) { return each.position.number > result.handled; });
   auto has_progressed = unhandled != head.envelopes.begin();

@@ -355,13 +355,14 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
                           .system = may_hang && setup.dedicated_threads ? nullptr : &home,
                           .dedicated_threads = setup.dedicated_threads}};
   };
-  auto handlers = std::make_shared<blocking_pool>(pool_of(handler_threads_max, true));
+  auto handlers = std::make_shared<blocking_pool>(pool_of(handler_threads_max, /*may_hang=*/true));
   if (setup.dedicated_threads) // the pool measures waits in real time
     counters->set_handler_pool(handlers);
-  auto effects = std::make_shared<blocking_pool>(pool_of(SIZE_MAX, true, 0)); // the executor bounds its threads
-  auto resources = std::make_shared<host_resources>(host_resources{store, app, counters,
-                                                                   spawn_effect_executor(node, *app, counters, effects),
-                                                                   handlers, pool_of(internal_threads_max, false)});
+  auto effects =
+    std::make_shared<blocking_pool>(pool_of(SIZE_MAX, /*may_hang=*/true, 0)); // the executor bounds its threads
+  auto resources = std::make_shared<host_resources>(
+    host_resources{store, app, counters, spawn_effect_executor(node, *app, counters, effects), handlers,
+                   pool_of(internal_threads_max, /*may_hang=*/false)});
   if (const auto& supervision = resources->app->supervision; setup.dedicated_threads) {
     machine_handle machine = store;
     supervision->open(setup.directory + ".handlers", machine.store);

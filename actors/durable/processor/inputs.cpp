@@ -127,11 +127,11 @@ void processor::on_task(task_id task, const bytes& payload) {
   if (all == nullptr || all->items.empty() || all->items.size() > bundle_items_max) {
     tasks_.open(task, std::nullopt,
                 content && std::holds_alternative<effect_result>(*content) ? task_wait : 5 * task_wait);
-    return on_item({task}, std::move(content), payload.size(), false);
+    return on_item({task}, std::move(content), payload.size(), /*is_bundled=*/false);
   }
   tasks_.open(task, all->items.size(), task_wait);
   for (std::size_t i = 0; i < all->items.size(); ++i) // a slow actor's item must not pin its whole bundle
-    on_item({task, i}, decode<host_task>(all->items[i].compacted()), all->items[i].size(), true);
+    on_item({task, i}, decode<host_task>(all->items[i].compacted()), all->items[i].size(), /*is_bundled=*/true);
 }
 
 void processor::on_item(task_slot slot, failure_or<host_task> task, std::size_t size, bool is_bundled) {

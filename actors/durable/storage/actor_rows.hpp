@@ -95,8 +95,18 @@ public:
   void change(row_change next);
 
   /// Writes a row that is due after `deadline`.
-  void put(std::string name, bytes value, millis deadline, bool listed = false) {
-    change({std::move(name), std::move(value), listed, deadline});
+  void put(std::string name, bytes value, millis due) {
+    change({.name = std::move(name), .value = std::move(value), .deadline = due});
+  }
+
+  /// How the store indexes a row: see `row_change`.
+  struct row_options {
+    millis due;
+    bool listed;
+  };
+
+  void put(std::string name, bytes value, row_options options) {
+    change({.name = std::move(name), .value = std::move(value), .listed = options.listed, .deadline = options.due});
   }
 
   void erase(std::string name) {

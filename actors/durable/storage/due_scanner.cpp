@@ -48,9 +48,11 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
       return {stored.name, stored.value};
     auto outbox = rows.name(row_kind::outbox);
     if (auto next = staged.lower_bound(outbox); next != staged.end() && next->first.starts_with(outbox))
-      return {stored.name, stored.value, false, time_of(context.now()) + backlog_scan_interval_min};
+      return {
+        .name = stored.name, .value = stored.value, .deadline = time_of(context.now()) + backlog_scan_interval_min};
     if (has(row_kind::outbox))
-      return {stored.name, stored.value, false, time_of(context.now()) + backlog_scan_interval_max};
+      return {
+        .name = stored.name, .value = stored.value, .deadline = time_of(context.now()) + backlog_scan_interval_max};
     return {stored.name};
   });
 }
@@ -84,10 +86,10 @@ row_change expire(const host_context& context, const row_name& parts, const row&
     return context.retain(stored.name, content, context.app->key_retention);
   if (parts.kind == row_kind::key)
     if (auto later = find_key_extension(context, parts.actor, content))
-      return {stored.name, stored.value, false, later};
+      return {.name = stored.name, .value = stored.value, .deadline = later};
   if (parts.kind == row_kind::receipt)
     if (auto receipt = decode<request_receipt>(content); receipt && time_of(context.now()) <= receipt->keep_until)
-      return {stored.name, stored.value, false, receipt->keep_until};
+      return {.name = stored.name, .value = stored.value, .deadline = receipt->keep_until};
   return {stored.name};
 }
 
@@ -115,7 +117,8 @@ void classify(const host_context& context, due_queue queue, row& stored, const c
   if (auto record = queue != queue_of(stored.name) ? get(row_kind::record, {}) : std::nullopt;
       record && !record->listed && !record->deadline)
     if (auto content = decode<actor_record>(*record->value))
-      to.expiries.push_back({{record->name, record->value, false, content->keep_until}, hash64(record->value->view())});
+      to.expiries.push_back({{.name = record->name, .value = record->value, .deadline = content->keep_until},
+                             hash64(record->value->view())});
   switch (queue_of(stored.name)) {
     case due_queue::timers:
     case due_queue::effects:
@@ -247,11 +250,11 @@ void due_scanner::poll(due_queue queue, millis retry_pause) {
   auto lag = queue >= due_queue::messages ? bookkeeping_lag : millis{0};
   if (!state.retry.is_reading && is_retrying(queue) && io_.is_due(state.retry_read_at + retry_pause)) {
     state.retry_read_at = io_.now();
-    read_next_page(queue, true, state.reached);
+    read_next_page(queue, /*is_retry=*/true, state.reached);
   }
   if (!state.first.is_reading
       && io_.is_due(std::chrono::floor<millis>(state.first.next.deadline) + 2 * lag + millis{1}))
-    read_next_page(queue, false, io_.now() - lag);
+    read_next_page(queue, /*is_retry=*/false, io_.now() - lag);
 }
 
 void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) {

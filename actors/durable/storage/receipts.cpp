@@ -63,7 +63,7 @@ receipt_table::page receipt_table::load(const host_context& context, const row_s
 
 void receipt_table::inherit(const std::vector<stored_row>& rows) {
   for (const auto& each : rows)
-    add(each, true);
+    add(each, /*is_inherited=*/true);
 }
 
 receipt_lookup receipt_table::find(const request_batch& batch) const {
@@ -113,20 +113,20 @@ receipt_table::update receipt_table::write(std::vector<receipt> added, commit_ba
 
 void receipt_table::on_committed(const update& applied) {
   if (applied.written)
-    add(*applied.written, false);
+    add(*applied.written, /*is_inherited=*/false);
 }
 
 void receipt_table::on_discarded(update failed) {
   if (failed.written)
-    retire(std::move(failed.written->id), true);
+    retire(std::move(failed.written->id), /*is_reusable=*/true);
   for (auto& each : failed.removed)
-    retire(std::move(each), false);
+    retire(std::move(each), /*is_reusable=*/false);
 }
 
 void receipt_table::add(const stored_row& stored, bool is_inherited) {
   const auto& content = stored.content;
   if (content.receipts.empty())
-    return retire(stored.id, false);
+    return retire(stored.id, /*is_reusable=*/false);
   auto row = std::make_shared<live_row>(live_row{stored.id, is_inherited, content.receipts.size()});
   auto written_at = io_.context->steady(); // the stopwatch of another partition proves nothing
   if (content.partition == io_.context->partition)

@@ -61,7 +61,7 @@ struct exit_guard {
   ~exit_guard() {
     if (thread_entry == nullptr)
       return;
-    crash_log::record_crash(0, true);
+    crash_log::record_crash(0, /*is_own=*/true);
     handling_process = 0; // such a crash is not the fault of the actor that suffers it
   }
 };

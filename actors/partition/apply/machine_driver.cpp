@@ -44,7 +44,7 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
     reopen_request_{replica.id, parts.cluster, parts.disk->reserve_bytes} {
   if (handles.store) {
     store_epoch_ = handles.store->epoch();
-    handles.store->set_complete(replica_.id, store_epoch_, false);
+    handles.store->set_complete(replica_.id, store_epoch_, /*is_complete=*/false);
   }
   sync_clocks_from_state();
 }
@@ -273,7 +273,7 @@ void machine_driver::report_store_readable() {
   if (!handles.store || store_state_ != stored_state::restoring || !(restored() || state().missing_up_to()))
     return;
   store_state_ = stored_state::complete;
-  handles.store->set_complete(replica_.id, store_epoch_, true);
+  handles.store->set_complete(replica_.id, store_epoch_, /*is_complete=*/true);
 }
 
 status machine_driver::error_status() const {

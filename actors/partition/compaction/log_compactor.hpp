@@ -68,7 +68,7 @@ public:
 
   /// Releases this partition's share of the node's tail budget.
   void drop_tail() {
-    tail_.choose({}, plan.sizes(), {}, false);
+    tail_.choose({}, plan.sizes(), {}, /*disk_is_low=*/false);
   }
 
   /// Replaces the replicated state. The log continues after its index.

@@ -287,7 +287,7 @@ void proposal_admission::admit_deferred() {
   while (!deferred_.empty() && wait_for(deferred_.begin()->first).count() == 0) {
     auto next = std::move(deferred_.extract(deferred_.begin()).mapped());
     next.request.not_before = {};
-    admit(next.request, std::move(next.reply_to), false);
+    admit(next.request, std::move(next.reply_to), /*may_reject=*/false);
   }
   if (deferred_.empty())
     return;

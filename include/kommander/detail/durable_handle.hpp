@@ -117,10 +117,12 @@ packed_listener decoding_listener(Listener listener) {
   return [listener = std::move(listener)](const failure_or<bytes>& next, std::function<void()> more) mutable {
     auto value =
       next ? failure_or<Value>{value_or_throw(decode_trimmed<Value>(*next))} : failure_or<Value>{next.error()};
-    if constexpr (std::is_invocable_v<Listener&, failure_or<Value>>)
-      listener(std::move(value)), more();
-    else
+    if constexpr (std::is_invocable_v<Listener&, failure_or<Value>>) {
+      listener(std::move(value));
+      more();
+    } else {
       listener(std::move(value), std::move(more));
+    }
   };
 }
 

@@ -664,12 +664,14 @@ public:
     context_lease lease{in};
     auto& ctx = lease.get();
     auto& own = static_cast<object_of&>(object).stored.object;
-    if constexpr (defers<T, Message>)
+    if constexpr (defers<T, Message>) {
       return encode(promise_base::number_of(detail::call_handler(own, unpack<Message>(payload, in), ctx)));
-    else if constexpr (std::is_void_v<handler_result<T, Message>>)
-      return detail::call_handler(own, unpack<Message>(payload, in), ctx), bytes{};
-    else
+    } else if constexpr (std::is_void_v<handler_result<T, Message>>) {
+      detail::call_handler(own, unpack<Message>(payload, in), ctx);
+      return {};
+    } else {
       return detail::encode_trimmed(detail::call_handler(own, unpack<Message>(payload, in), ctx));
+    }
   }
 
   template <class Outcome>

@@ -100,10 +100,12 @@ effect_handler make_effect_handler(Function function, const effect_policy& polic
       handler.start = [function](caf::scheduled_actor*, const bytes& payload, const effect_info& info,
                                  const effect_callback& on_done) {
         const auto effect = detail::value_or_throw(decode_trimmed<Effect>(payload));
-        if constexpr (std::is_void_v<value>)
-          function(effect, info), on_done(bytes{});
-        else
+        if constexpr (std::is_void_v<value>) {
+          function(effect, info);
+          on_done(bytes{});
+        } else {
           on_done(detail::encode_trimmed(function(effect, info)));
+        }
       };
     }
   }

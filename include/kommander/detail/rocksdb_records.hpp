@@ -38,7 +38,7 @@ template <class Database>
 void record_manifest_size(Database& db) {
   std::vector<std::string> names;
   std::uint64_t size = 0;
-  if (!db.GetLiveFiles(names, &size, false).ok())
+  if (!db.GetLiveFiles(names, &size, /*flush_memtable=*/false).ok())
     return;
   for (const auto& name : names)
     if (name.starts_with("/MANIFEST-")) {

@@ -83,8 +83,8 @@ consumer copy_consumer(const api_request& request, bool is_bounded = true) {
 
 void require_backup_permission(const api_request& request, const std::string& parameter) {
   if (!request.sender.may_back_up())
-    throw bad_input("the parameter " + parameter
-                      + " belongs to backups: " + missing_permission(request.sender, access_level::administer, false),
+    throw bad_input("the parameter " + parameter + " belongs to backups: "
+                      + missing_permission(request.sender, access_level::administer, /*checks_keys=*/false),
                     403);
 }
 

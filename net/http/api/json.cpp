@@ -46,7 +46,7 @@ nlohmann::json parsed(std::string_view text) {
 } // namespace
 
 std::string text_of(const json& value) {
-  return value.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+  return value.dump(-1, ' ', /*ensure_ascii=*/false, json::error_handler_t::replace) + "\n";
 }
 
 // -- members ----------------------------------------------------------------------------------------------------------

@@ -61,7 +61,8 @@ std::string audit_result(const http_response& response, bool with_reason = true)
   constexpr std::size_t parsed_bytes_max = std::size_t{16} << 10;
   if (response.status < 300)
     return response.status == 202 ? "accepted" : "success";
-  auto content = nlohmann::json::parse(std::string_view{response.body}.substr(0, parsed_bytes_max), nullptr, false);
+  auto content = nlohmann::json::parse(std::string_view{response.body}.substr(0, parsed_bytes_max), nullptr,
+                                       /*allow_exceptions=*/false);
   if (!content.is_object() || !content["code"].is_string() || !content["reason"].is_string())
     return "HTTP status " + std::to_string(response.status);
   return content["code"].get<std::string>() + (with_reason ? ": " + content["reason"].get<std::string>() : "");
@@ -81,7 +82,8 @@ void check_access(request_head& head, const http_route& route, const access_rule
   auto found = rules.control->identify(proof);
   auto is_known = found.problem.empty();
   auto audit_rejection = [&](const std::string& reason) {
-    rules.control->audit().reject(access_port::http, found.sender, is_known, request_line(head, false), reason);
+    rules.control->audit().reject(access_port::http, found.sender, is_known, request_line(head, /*with_query=*/false),
+                                  reason);
   };
   auto rejected = check_origin(request, rules);
   if (rejected && route.permission == access_level::none && route.method == "GET") {

@@ -817,7 +817,7 @@ void connection::respond(http_response response) {
     if (auto size = size_sample(response))
       had_small_response_ = *size <= admission_control::small_response_bytes;
     port_.parts.counters->responses.at(static_cast<std::size_t>(response.status)).add();
-    out.add({serialize_head(response, request_->head.framing, false)});
+    out.add({serialize_head(response, request_->head.framing, /*is_stream=*/false)});
     if (sends_body(response.status, request_->head.framing))
       out.add({std::move(response.body)});
   }
@@ -846,7 +846,7 @@ void connection::begin_stream(http_response head) {
   auto& framing = request_->head.framing;
   framing.keep_alive = framing.keep_alive && framing.supports_chunked;
   port_.parts.counters->responses.at(static_cast<std::size_t>(head.status)).add();
-  out.add({serialize_head(head, framing, true)});
+  out.add({serialize_head(head, framing, /*is_stream=*/true)});
   if (head.status >= 300 || !sends_body(head.status, framing))
     request_->admitted.context->record_response(head);
   if (!sends_body(head.status, framing)) {

@@ -76,7 +76,7 @@ static std::string problem_text(const http_failure& cause) {
     result["first_index"] = cause.first_index;
   if (cause.retry_after.count() > 0)
     result["retry_after_ms"] = cause.retry_after.count();
-  return result.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return result.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
 http_response problem_response(const http_failure& cause) {

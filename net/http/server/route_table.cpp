@@ -160,7 +160,7 @@ description problem_content() {
 
 /// Returns a route's OpenAPI operation, including the errors and security that the port adds.
 description describe(const http_route& route, const parsed_path& path) {
-  auto result = description::parse(route.openapi, nullptr, false);
+  auto result = description::parse(route.openapi, nullptr, /*allow_exceptions=*/false);
   if (!result.is_object() || !result.contains("responses") || !result["responses"].is_object()
       || result["responses"].empty())
     throw std::invalid_argument{
