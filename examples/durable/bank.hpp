@@ -11,21 +11,56 @@
 
 namespace example::bank {
 
-// clang-format off
-struct deposit { std::int64_t cents = 0; };                              KOMMANDER_FIELDS(deposit, cents)
-struct transfer { std::string to; std::int64_t cents = 0; };             KOMMANDER_FIELDS(transfer, to, cents)
+struct deposit {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(deposit, cents)
+
+struct transfer {
+  std::string to;
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(transfer, to, cents)
+
 /// The receiving side of a transfer.
-struct credit { std::int64_t cents = 0; };                               KOMMANDER_FIELDS(credit, cents)
-struct reserve { std::string id; std::int64_t cents = 0; std::chrono::milliseconds lasts{60'000}; };
+struct credit {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(credit, cents)
+
+struct reserve {
+  std::string id;
+  std::int64_t cents = 0;
+  std::chrono::milliseconds lasts{60'000};
+};
 KOMMANDER_FIELDS(reserve, id, cents, lasts)
+
 /// Transfers the reserved money.
-struct capture { std::string id; std::string to; };                      KOMMANDER_FIELDS(capture, id, to)
-struct expire { std::string id; };                                       KOMMANDER_FIELDS(expire, id)
-struct get_funds {};                                                     KOMMANDER_FIELDS(get_funds)
-struct funds { std::int64_t available = 0; std::int64_t reserved = 0; }; KOMMANDER_FIELDS(funds, available, reserved)
+struct capture {
+  std::string id;
+  std::string to;
+};
+KOMMANDER_FIELDS(capture, id, to)
+
+struct expire {
+  std::string id;
+};
+KOMMANDER_FIELDS(expire, id)
+
+struct get_funds {};
+KOMMANDER_FIELDS(get_funds)
+
+struct funds {
+  std::int64_t available = 0;
+  std::int64_t reserved = 0;
+};
+KOMMANDER_FIELDS(funds, available, reserved)
+
 /// Effect: tells the owner about a deposit.
-struct mail { std::int64_t cents = 0; };                                 KOMMANDER_FIELDS(mail, cents)
-// clang-format on
+struct mail {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(mail, cents)
 
 inline std::int64_t checked_amount(std::int64_t cents) {
   if (cents < 1 || cents > 1'000'000'000)

@@ -1,11 +1,19 @@
 /// kommander-chat: a node that hosts chat rooms, and serves their web page (README.md).
 #include <kommander/service.hpp>
 
-// clang-format off
-struct say { std::string author, text; };      KOMMANDER_FIELDS(say, author, text)
-struct count_lines {};                         KOMMANDER_FIELDS(count_lines)
-struct get_lines { std::uint64_t from = 0; };  KOMMANDER_FIELDS(get_lines, from)
-// clang-format on
+struct say {
+  std::string author;
+  std::string text;
+};
+KOMMANDER_FIELDS(say, author, text)
+
+struct count_lines {};
+KOMMANDER_FIELDS(count_lines)
+
+struct get_lines {
+  std::uint64_t from = 0;
+};
+KOMMANDER_FIELDS(get_lines, from)
 
 struct room {
   kommander::table<std::uint64_t, say> lines; ///< Numbered from 0, without gaps.
@@ -47,16 +55,19 @@ void serve_page(const kommander::http_request&,
     {200, page, "text/html; charset=utf-8", {{"Content-Security-Policy", policy}}});
 }
 
+constexpr auto* page_description = R"({
+  "parameters": [{"name": "room", "in": "query", "schema": {}}],
+  "responses": {"200": {"description": "The chat page."}}
+})";
+
 void run(kommander::service& app) {
   kommander::durable_options options;
   options.offer_http<room, say, count_lines, get_lines>();
-  options.http_routes.push_back(
-    {.method = "GET",
-     .path = "/chat",
-     .permission = kommander::access_level::none,
-     .openapi = R"({"parameters": [{"name": "room", "in": "query", "schema": {}}],
-                                                "responses": {"200": {"description": "The chat page."}}})",
-     .handle = serve_page});
+  options.http_routes.push_back({.method = "GET",
+                                 .path = "/chat",
+                                 .permission = kommander::access_level::none,
+                                 .openapi = page_description,
+                                 .handle = serve_page});
   app.start_durable<room>(options);
   app.serve();
 }

@@ -14,28 +14,66 @@ namespace example::jobs {
 
 inline constexpr std::uint32_t attempts_max = 3;
 
-// clang-format off
-struct job { std::uint64_t id = 0; std::string work; std::uint32_t attempt = 0; };
+struct job {
+  std::uint64_t id = 0;
+  std::string work;
+  std::uint32_t attempt = 0;
+};
 KOMMANDER_FIELDS(job, id, work, attempt)
+
 /// Returns the job id.
-struct add { std::string work; };                                    KOMMANDER_FIELDS(add, work)
+struct add {
+  std::string work;
+};
+KOMMANDER_FIELDS(add, work)
+
 /// Returns the oldest ready job, if any.
-struct take { std::chrono::milliseconds lease{30'000}; };            KOMMANDER_FIELDS(take, lease)
-struct finish { std::uint64_t id = 0; std::uint32_t attempt = 0; };  KOMMANDER_FIELDS(finish, id, attempt)
+struct take {
+  std::chrono::milliseconds lease{30'000};
+};
+KOMMANDER_FIELDS(take, lease)
+
+struct finish {
+  std::uint64_t id = 0;
+  std::uint32_t attempt = 0;
+};
+KOMMANDER_FIELDS(finish, id, attempt)
+
 /// From the worker, or from the lease's timer.
-struct give_up { std::uint64_t id = 0; std::uint32_t attempt = 0; }; KOMMANDER_FIELDS(give_up, id, attempt)
-struct retry { std::uint64_t id = 0; };                              KOMMANDER_FIELDS(retry, id)
-struct get_counts {};                                                KOMMANDER_FIELDS(get_counts)
-struct counts { std::uint64_t ready = 0, leased = 0, paused = 0, failed = 0, finished = 0; };
+struct give_up {
+  std::uint64_t id = 0;
+  std::uint32_t attempt = 0;
+};
+KOMMANDER_FIELDS(give_up, id, attempt)
+
+struct retry {
+  std::uint64_t id = 0;
+};
+KOMMANDER_FIELDS(retry, id)
+
+struct get_counts {};
+KOMMANDER_FIELDS(get_counts)
+
+struct counts {
+  std::uint64_t ready = 0;
+  std::uint64_t leased = 0;
+  std::uint64_t paused = 0;
+  std::uint64_t failed = 0;
+  std::uint64_t finished = 0;
+};
 KOMMANDER_FIELDS(counts, ready, leased, paused, failed, finished)
+
 /// Returns up to 100 jobs, starting at this id.
-struct list_failed { std::uint64_t from = 0; };                      KOMMANDER_FIELDS(list_failed, from)
-// clang-format on
+struct list_failed {
+  std::uint64_t from = 0;
+};
+KOMMANDER_FIELDS(list_failed, from)
 
 /// Each job is in exactly one table. A leased or paused job also has a timer, named after
 /// its id.
 struct queue {
-  std::uint64_t last_id = 0, finished = 0;
+  std::uint64_t last_id = 0;
+  std::uint64_t finished = 0;
   kommander::table<std::uint64_t, job> ready, leased, paused, failed;
 
   std::uint64_t on(const add& request) {
@@ -65,11 +103,13 @@ struct queue {
 
   void on(const give_up& request, kommander::context& here) {
     auto released = end_lease(request.id, request.attempt, here);
-    if (released.attempt == attempts_max)
-      return failed.put(released.id, released);
+    if (released.attempt == attempts_max) {
+      failed.put(released.id, released);
+      return;
+    }
     paused.put(released.id, released);
-    here.send_after(std::to_string(released.id),
-                    std::chrono::seconds{1 << released.attempt}, retry{released.id});
+    std::chrono::seconds backoff{1 << released.attempt};
+    here.send_after(std::to_string(released.id), backoff, retry{released.id});
   }
 
   void on(const retry& timer) {

@@ -2,7 +2,7 @@
 /// payment provider that it calls.
 #include "cart.hpp"
 #include "order.hpp"
-#include "payment_books.hpp"
+#include "payment_provider.hpp"
 
 #include <kommander/service.hpp>
 
@@ -11,8 +11,7 @@
 #include <sqlite3.h>
 
 #include <functional>
-#include <mutex>
-#include <random>
+#include <memory>
 #include <thread>
 
 using namespace example::shop;
@@ -38,6 +37,20 @@ std::string post(const std::string& url, const char* path, const httplib::Params
   throw std::runtime_error{url + ": " + reason}; // retried
 }
 
+void execute_sql(const std::string& file, const char* sql) {
+  sqlite3* handle = nullptr;
+  auto opened = sqlite3_open(file.c_str(), &handle);
+  std::unique_ptr<sqlite3, decltype(&sqlite3_close)> db{handle, sqlite3_close};
+  auto check = [&](int result) {
+    if (result != SQLITE_OK)
+      throw std::runtime_error{file + ": " + sqlite3_errmsg(db.get())};
+  };
+  check(opened);
+  check(sqlite3_busy_timeout(db.get(), 5000));
+  check(sqlite3_exec(db.get(), sql, nullptr, nullptr, nullptr));
+}
+
+/// The sequence number keeps a late retry from overwriting a newer cart.
 void store_cart(const std::string& file, const cart_changed& x, const effect_info& call) {
   constexpr auto sql = R"(
     CREATE TABLE IF NOT EXISTS carts(name TEXT PRIMARY KEY, sequence INTEGER, items TEXT);
@@ -46,26 +59,22 @@ void store_cart(const std::string& file, const cart_changed& x, const effect_inf
       WHERE excluded.sequence > sequence)";
   auto items = nlohmann::json(x.items).dump(-1, ' ', /*ensure_ascii=*/false,
                                             nlohmann::json::error_handler_t::replace);
-  auto* query = sqlite3_mprintf(sql, call.actor.name.c_str(),
-                                static_cast<long long>(call.sequence), items.c_str());
-  sqlite3* db = nullptr;
-  auto is_stored = query != nullptr && sqlite3_open(file.c_str(), &db) == SQLITE_OK
-                   && sqlite3_busy_timeout(db, 5000) == SQLITE_OK
-                   && sqlite3_exec(db, query, nullptr, nullptr, nullptr) == SQLITE_OK;
-  sqlite3_free(query);
-  std::unique_ptr<sqlite3, int (*)(sqlite3*)> closer{db, sqlite3_close};
-  if (!is_stored)
-    throw std::runtime_error{file + ": " + sqlite3_errmsg(db)};
+  auto sequence = static_cast<long long>(call.sequence);
+  std::unique_ptr<char, decltype(&sqlite3_free)> query{
+    sqlite3_mprintf(sql, call.actor.name.c_str(), sequence, items.c_str()), sqlite3_free};
+  if (!query)
+    throw std::bad_alloc{};
+  execute_sql(file, query.get());
 }
 
 void serve_shop(kommander::service& app) {
   auto url = "http://" + app.option("payments");
   auto charge_card = [url](const charge& x, const effect_info& call) {
-    auto cents = std::to_string(x.cents);
-    return post(
-      url, "/charge",
-      {{"id", call.id}, {"order", call.actor.name}, {"card", x.card}, {"cents", cents}},
-      call);
+    httplib::Params form{{"id", call.id},
+                         {"order", call.actor.name},
+                         {"card", x.card},
+                         {"cents", std::to_string(x.cents)}};
+    return post(url, "/charge", form, call);
   };
   auto refund_card = [url](const refund& x, const effect_info& call) {
     post(url, "/refund", {{"id", x.charge_id}}, call);
@@ -91,53 +100,31 @@ void serve_shop(kommander::service& app) {
 }
 
 void serve_payments(kommander::service& app) {
-  enum fault { fails, books_late, never_responds, none };
-  std::mutex mutex;
-  payment_books books;
-  auto percent = std::stoul(app.option("fault-percent"));
+  payment_provider provider{std::stoul(app.option("fault-percent"))};
   httplib::Server server;
   server.new_task_queue = [] { return new httplib::ThreadPool{128}; };
-  server.Post(
-    "/charge|/refund", [&](const httplib::Request& request, httplib::Response& response) {
-      auto field = [&](const char* name) { return request.get_param_value(name); };
-      std::random_device random;
-      auto fate = field("card") == "silent"  ? never_responds
-                  : random() % 100 < percent ? fault(random() % none)
-                                             : none;
-      std::this_thread::sleep_for(fate == books_late ? 3000ms : 200ms);
-      std::optional<std::string> result = "";
-      if (std::lock_guard lock{mutex}; fate != fails && request.path == "/refund")
-        books.refund(field("id"));
-      else if (fate != fails)
-        result = books.charge(field("id"), field("order"), field("card"),
-                              std::stoull(field("cents")));
-      if (fate == never_responds)
-        std::this_thread::sleep_for(3s); // the caller has hung up by then
-      response.status = fate != none ? 503 : result ? 200 : 402;
-      response.set_content(fate != none ? "unavailable"
-                                        : result.value_or("the card is declined"),
-                           "text/plain");
-    });
+  server.Post("/charge|/refund", std::bind_front(&payment_provider::serve, &provider));
   server.Get("/books", [&](const httplib::Request&, httplib::Response& response) {
-    std::lock_guard lock{mutex};
-    std::map<std::string, std::uint64_t> cents;
-    for (const auto& [id, payment] : books.payments)
-      cents[payment.order] += payment.cents;
-    response.set_content(nlohmann::json(cents).dump() + "\n", "application/json");
+    response.set_content(provider.books_json(), "application/json");
   });
   auto address = kommander::or_throw(kommander::parse_endpoint(app.option("payments")));
   if (!server.bind_to_port(address.host, address.port))
     throw std::runtime_error{"cannot listen at " + app.option("payments")
                              + ": change --payments"};
-  std::jthread listener{[&] { server.listen_after_bind(); }};
+  std::jthread listener{[&](const std::stop_token& stop) {
+    std::stop_callback on_stop{stop, [&] { server.stop(); }};
+    server.listen_after_bind();
+  }};
   while (!server.is_running()) // an earlier `stop` would be ignored
     std::this_thread::yield();
-  std::shared_ptr<void> stopper{nullptr, [&](void*) { server.stop(); }};
   app.serve();
 }
 
 void run(kommander::service& app) {
-  app.option("serve-payments") == "true" ? serve_payments(app) : serve_shop(app);
+  if (app.option("serve-payments") == "true")
+    serve_payments(app);
+  else
+    serve_shop(app);
 }
 
 } // namespace
