@@ -200,6 +200,8 @@ nav:
           - tests/stories/README.md
           - tests/sim/README.md
           - tests/model/README.md
+          - tests/model/processor.md
+          - tests/model/messages.md
           - tests/model/transactions.md
           - tests/failures/README.md
           - tests/process/soak/README.md
