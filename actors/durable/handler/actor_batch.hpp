@@ -173,6 +173,7 @@ private:
   [[nodiscard]] bool is_read(const actor_request& request) const;
   std::vector<actor_response> run_requests(const request_batch& batch);
   [[nodiscard]] std::uint64_t incarnation_id() const;
+  [[nodiscard]] std::string superseded_workflow_reason() const;
   actor_response reread(const actor_request& request, const subscription_request& wait);
   actor_response try_continuation(actor_response response);
   actor_response deduplicate_and_run(const actor_request& request);

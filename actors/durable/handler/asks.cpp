@@ -89,7 +89,10 @@ void actor_batch::recheck_ask(const std::string& name) {
   auto asker = parse_name(name)->peer();
   call_outcome outcome{waiting.continuation ? handler_kind::unknown : handler_kind::rejected,
                        describe_actor(rows_.actor()) + " was destroyed before it had a result"};
-  if (waiting.incarnation == record_.incarnation) {
+  auto is_same_incarnation = waiting.incarnation == record_.incarnation;
+  if (is_same_incarnation && waiting.continuation && record_.has_made_promise) {
+    outcome.reason = superseded_workflow_reason();
+  } else if (is_same_incarnation) {
     trace_scope untraced{handlers_.trace(), {}}; // the read repeats, and is no part of the trace that has woken it
     auto read = waiting.continuation.value_or(waiting.message);
     auto result =

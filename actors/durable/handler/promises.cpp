@@ -32,6 +32,7 @@ std::uint64_t handler_invoker::make_promise() {
   if (new_promise_ != 0)
     throw std::logic_error{"a request has one response, but make_promise was called twice; keep the first promise"};
   new_promise_ = context_.now().time; // unlike a counter, it also rises across the removal of the record
+  record_.has_made_promise = true;
   auto& pending = record_.promises;
   pending.insert(std::ranges::upper_bound(pending, new_promise_), new_promise_);
   return new_promise_;

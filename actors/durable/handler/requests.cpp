@@ -116,11 +116,20 @@ std::uint64_t actor_batch::incarnation_id() const {
   return hash64(encode(std::pair{record_.keep_until, record_.incarnation}).view()) | 1;
 }
 
+/// A workflow of Kommander 0.10 has no stored result, only a read. After a later workflow, that may return another caller's.
+std::string actor_batch::superseded_workflow_reason() const {
+  return fmt::format("{} handled the request under Kommander 0.10, and has started another workflow since, so the "
+                     "result is no longer known; read the actor's state instead",
+                     describe_actor(rows_.actor()));
+}
+
 actor_response actor_batch::reread(const actor_request& request, const subscription_request& wait) {
   if (wait.awaits_promises)
     return poll_promise(request.message);
   if (wait.incarnation != 0 && wait.incarnation != incarnation_id())
     return {status::not_found, bytes{describe_actor(rows_.actor()) + " has been destroyed"}};
+  if (wait.incarnation != 0 && record_.has_made_promise)
+    return {status::result_lost, bytes{superseded_workflow_reason()}};
   if (!is_read({request.message}))
     return {status::unknown_fields,
             bytes{truncate_reason(request.message.type) + " is not a read of " + rows_.actor().type

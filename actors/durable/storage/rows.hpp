@@ -184,6 +184,7 @@ struct actor_record {
   std::uint64_t failures = 0;      ///< Dead letters and failed timers so far. Each one wakes the waiting callers.
   bool needs_recheck = false;      ///< The state has changed since the recheck row's pass began.
   std::uint64_t changed_at_ms = 0; ///< Log time at which the state was last saved. 0 before rules version 3.
+  bool has_made_promise = false;   ///< From then on, the read that a workflow of Kommander 0.10 awaits proves nothing.
 
   [[nodiscard]] bool is_outbox_at_limit() const noexcept {
     return outbox_messages >= outbox_messages_max || outbox_bytes >= outbox_bytes_max;
@@ -197,9 +198,10 @@ struct actor_record {
     outbox_bytes -= size;
   }
 };
-KOMMANDER_FIELDS_AND_TAIL(actor_record, (promises, failures, needs_recheck, changed_at_ms), version, state, last_number,
-                          incarnation, outbox_messages, outbox_bytes, keep_until, layout, state_version, is_suspended,
-                          waiting_asks, named_effects, history_first, history_end, has_purged, destroyed_at)
+KOMMANDER_FIELDS_AND_TAIL(actor_record, (promises, failures, needs_recheck, changed_at_ms, has_made_promise), version,
+                          state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until, layout,
+                          state_version, is_suspended, waiting_asks, named_effects, history_first, history_end,
+                          has_purged, destroyed_at)
 
 struct outbox_usage {
   std::uint64_t messages = 0;

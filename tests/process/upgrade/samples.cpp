@@ -24,7 +24,7 @@
 #include "net/discovery/packet.hpp"
 #include "net/middleman/client_guard.hpp"
 #include "tests/process/upgrade/former_names.hpp"
-#include "tests/unit/net/channel/secret_ends.hpp"
+#include "tests/unit/net/layer/secret_ends.hpp"
 
 namespace kommander::test {
 
@@ -214,6 +214,7 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "actor_request.found_by",
                                             "actor_request.snapshot_with",
                                             "actor_record.changed_at_ms",
+                                            "actor_record.has_made_promise",
                                             "actor_details.changed_at",
                                             "count_response.indexes",
                                             "count_query.with_names",
@@ -311,7 +312,7 @@ std::string conversation() {
   auto dialing = dialing_end(settings_of(1), 2, {}, counting(1));
   auto accepting = accepting_end(settings_of(2), {}, counting(101));
   std::string said;
-  auto pass = [&](channel_end& from, channel_end& to) {
+  auto pass = [&](layer_end& from, layer_end& to) {
     auto message = from.take();
     CAF_CHECK(to.hear(message));
     said += message;

@@ -452,6 +452,28 @@ CAF_TEST(a workflow of release 0 10 fails as applied and not because of a bug in
   CAF_CHECK(of_successor.code == kommander::status::accepted && contains(of_successor.message, "destroyed"));
 }
 
+CAF_TEST(a workflow of release 0 10 never gets the result of a later one) {
+  temporary_directory scratch;
+  unpack_archive("actors-2", scratch / "data");
+  clerk_node node{scratch / "data"};
+  node.serve();
+  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  const kommander::idempotency_key second_key{"second"};
+  for (const std::string name : {"workflow", "judge"}) {
+    auto started = kommander::call(impatient.actor<clerk>(name, second_key), archived::review{});
+    CAF_CHECK(!started && started.error().code == kommander::status::accepted);
+    node.run(name, {"decide", "for the second"});
+    CAF_CHECK_EQUAL(required(node.call(name, archived::review{}, second_key)), "for the second");
+  }
+
+  auto retried = node.call("workflow", archived::review{}, review_key);
+  CAF_CHECK(!retried && retried.error().code == kommander::status::result_lost);
+  CAF_CHECK(eventually([&] { return node.items("awaits workflow", "asks").empty(); }));
+  CAF_CHECK(!contains(node.journal("awaits workflow"), "for the second"));
+  CAF_CHECK(
+    eventually([&] { return node.journal("awaits read") == "for the second"; })); // a plain read is not affected
+}
+
 CAF_TEST(a backup of release 0 10 gets the defaults of the fields that were appended since) {
   temporary_directory scratch;
   restore_clerks(scratch);
