@@ -87,7 +87,8 @@ backup_report take_backup(cluster_connection& cluster, const options& opts, cons
     } catch (const copy_failure& failed) {
       copier.status_line.end();
       if (!failed.is_gap || stream != nullptr || attempt == attempts_max)
-        throw rejection("no backup: " + failed.text());
+        throw rejection("no backup: " + failed.text()
+                        + (failed.is_gap ? "Run the command again" : "See: kommanderctl health"));
       std::cerr << failed.text() << "Starting over." << std::endl;
     }
     copier.release_holds();

@@ -130,7 +130,13 @@ void backup_copier::copy_states(open_backup& to, const std::function<void()>& be
   for (std::size_t copied = 0; auto id : all) {
     status_line.show(share_text("states", copied++, all.size()));
     refresh();
-    copy_state(to, id, hosts_of(id, map));
+    try {
+      copy_state(to, id, hosts_of(id, map));
+    } catch (const copy_failure&) {
+      if (is_removed(cluster_.read(get_partition_map{}), id))
+        throw copy_failure{id, "It was merged or removed before its state was copied. ", /*is_gap=*/true};
+      throw;
+    }
     if (between)
       between();
   }

@@ -527,6 +527,25 @@ CAF_TEST(a nightly job pipes a backup past a dead node and a truncated one is re
   });
 }
 
+CAF_TEST(a piped backup that loses a partition to a merge says what to do) {
+  auto options = store_nodes(1, {"--history-bytes-max=0"}); // so the source of a merge is deleted at once
+  options.partitions = 3;
+  with_ready_cluster(options, [](cluster& servers, client&) {
+    run_script(servers,
+               "head -c 100000 /dev/zero >value; for i in $(seq 30); do kommanderctl put k$i --file value; done");
+    // The full pipe holds the backup at partition 1 until the merge is over.
+    auto output = run_script(servers, R"(kommanderctl backup create - | {
+      head -c 1 >/dev/null
+      kommanderctl --yes partition merge 2 3
+      until ! curl -sf "http://)" + to_string(servers.http_address(0))
+                                        + R"(/metrics" | grep -q 'partition="3"'; do sleep 0.1; done
+      cat >/dev/null
+    } || true)");
+    CAF_CHECK(contains(output, "merged or removed") && contains(output, "Run the command again"));
+    run_script(servers, "kommanderctl backup create - | kommanderctl backup check -");
+  });
+}
+
 CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup) {
   with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
     put_keys(servers, "k", 20);
@@ -541,7 +560,8 @@ CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup)
     archiver.status();
     await_command(servers, "kommanderctl backup create nights/tuesday");
     CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "a different cluster"));
-    CAF_CHECK(contains(run_script(servers, "kommanderctl backup check nights"), "tuesday is of another cluster"));
+    CAF_CHECK(
+      contains(run_script(servers, "kommanderctl backup check nights"), "tuesday belongs to a different cluster"));
 
     cluster restored{store_nodes(1)};
     auto from_nights = variables_of(restored, 0) + "backup=nights\n" + handbook_block("recovery-restore");
