@@ -130,7 +130,8 @@ function(kommander_tests name)
   if(tests_READS_CHECKOUT)
     target_compile_definitions(test-${name} PRIVATE KOMMANDER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   endif()
-  if(tests_OPTIMIZED AND KOMMANDER_SANITIZE) # actors are not optimized there
+  # Actors are not optimized under sanitizers. With CAF 1.x, their precompiled header also needs the whole library.
+  if(tests_OPTIMIZED AND (KOMMANDER_SANITIZE OR NOT "kommander" IN_LIST tests_LINK))
     kommander_compile_as(test-${name} core)
   elseif(tests_OPTIMIZED)
     kommander_compile_as(test-${name} actor)
@@ -143,7 +144,7 @@ function(kommander_tests name)
   set(kind shared)
   if(tests_REAL_TIME OR (NOT kommander_virtual_time AND tests_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
     set(kind real_time)
-  elseif(NOT "kommander" IN_LIST tests_LINK AND tests_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
+  elseif(NOT "kommander" IN_LIST tests_LINK AND tests_LINK MATCHES "kommander_(core|sim|linearizability)(;|$)")
     set(kind core)
   endif()
   if(KOMMANDER_SANITIZE AND kind STREQUAL "shared") # clusters in virtual time then take fifteen times as long
