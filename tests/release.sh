@@ -9,7 +9,7 @@
 #   races       every suite with TSan
 #   fuzz        an hour of fuzzing
 #   seeds       100,000 fresh seeds in the simulator
-#   soak        an hour of the soak test; needs root and 30 GB in TMPDIR
+#   soak        an hour of each soak test; needs root and 30 GB in TMPDIR
 #   upgrade     the upgrade from the programs of the previous release; needs the git history
 #   caf1        every suite, ASan and the fuzzers with the CAF 1.x in CAF_ROOT
 #
@@ -42,8 +42,9 @@ check_seeds() {
 }
 
 check_soak() {
-  sh tests/run.sh --release soak || return
-  KOMMANDER_SOAK_SECONDS=3600 KOMMANDER_SOAK_FILES=/usr build/release/tests/process/soak/test-soak -n -s soak
+  sh tests/run.sh --release soak soak_durable || return
+  KOMMANDER_SOAK_SECONDS=3600 KOMMANDER_SOAK_FILES=/usr build/release/tests/process/soak/test-soak -n -s soak || return
+  KOMMANDER_SOAK_SECONDS=3600 build/release/tests/process/soak/test-soak_durable -n -s soak_durable
 }
 
 check_upgrade() {

@@ -132,8 +132,8 @@ api_response show_partition(const http_services& services, const api_request& re
   const auto* info = map.find(id);
   if (id && info == nullptr)
     throw http_failure{404, status::unknown_partition,
-                     map.was_removed(id) ? "partition " + to_string(id) + " was removed"
-                                         : "there is no partition " + to_string(id)};
+                       map.was_removed(id) ? "partition " + to_string(id) + " was removed"
+                                           : "there is no partition " + to_string(id)};
   sort_by_name(map.roster);
   member_names names{map.roster};
   std::vector<raft_id> hosts;
@@ -165,7 +165,7 @@ api_response show_operation(const http_services& services, const api_request& re
   auto map = services.node.ask(get_partition_map{});
   if (map.find(id) == nullptr)
     throw http_failure{404, status::proposal_not_found,
-                     "there is no operation " + to_string(id) + ", or it ended long ago"};
+                       "there is no operation " + to_string(id) + ", or it ended long ago"};
   return json_response(json_of(*map.find(id)));
 }
 

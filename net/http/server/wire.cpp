@@ -186,8 +186,8 @@ std::string& request_reader::body() noexcept {
 void check_body_size(std::uint64_t bytes, std::size_t bytes_max) {
   if (bytes > bytes_max)
     throw http_failure{413, status::payload_too_large,
-                     "the body has at least " + std::to_string(bytes) + " bytes, and at most "
-                       + std::to_string(bytes_max) + " are allowed here: send less"};
+                       "the body has at least " + std::to_string(bytes) + " bytes, and at most "
+                         + std::to_string(bytes_max) + " are allowed here: send less"};
 }
 
 std::string validate_response(const http_response& response) {
