@@ -1,5 +1,7 @@
 #include "actors/partition/snapshot/snapshot_transfer.hpp"
 
+#include <algorithm>
+
 namespace kommander {
 
 namespace {
@@ -114,14 +116,25 @@ void snapshot_transfer::continue_exports() {
       copies_.deliver_part(std::move(chunk));
     else if (auto delay = scheduler_.offer(std::move(chunk), replica_.now()); delay > time_span{0})
       set_timer_(delay);
-  for (auto& part : scheduler_.take_parts(replica_.now())) {
-    if (part.last)
-      monitor_.snapshot_sent(part.peer, part.index, part.offset + part.data.size());
-    replica_.step(snapshot_time_input{replica_.now()});
-    replica_.step(std::move(part));
+  if (!is_export_ahead_of_core()) {
+    for (auto& part : scheduler_.take_parts(replica_.now())) {
+      if (part.last)
+        monitor_.snapshot_sent(part.peer, part.index, part.offset + part.data.size());
+      replica_.step(snapshot_time_input{replica_.now()});
+      replica_.step(std::move(part));
+    }
   }
   for (const auto& lost : exports_.take_failures())
     lost.peer ? replica_.step(lost) : copies_.fail_part(lost.session);
+}
+
+/// The core learns what is applied a little later, and on a new leader only after a poll of the clocks. It would take a
+/// chunk beyond that for a faulty export, and leave the peer behind for `snapshot_step_timeout`.
+bool snapshot_transfer::is_export_ahead_of_core() const {
+  const auto& core = replica_.core();
+  return std::ranges::any_of(core.snapshots_sent().peers(), [&](raft_id peer) {
+    return exports_.index_for(peer).value_or(log_index{}) > core.applied_index();
+  });
 }
 
 void snapshot_transfer::request_export(const snapshot_export::machine_request& request) {

@@ -59,6 +59,7 @@ private:
 
   void close(raft_id peer, snapshot_session session);
   void request_export(const snapshot_export::machine_request& request);
+  [[nodiscard]] bool is_export_ahead_of_core() const;
   void import_part(snapshot_import::part part, std::uint64_t end);
   [[nodiscard]] std::optional<replicated_state> imported_state() const;
   void on_import_result(const import_result& reply);

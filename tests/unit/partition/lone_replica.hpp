@@ -189,7 +189,7 @@ public:
   void after_delivery() override {
     machine.resume_if_entry_skipped();
     on_delivery();
-    if (machine.settled() > core.applied_index())
+    if (!awaits_clock && machine.settled() > core.applied_index())
       replica.step(applied_input{machine.settled()});
     if (auto step = machine.deliver_next())
       on_step(*step);
@@ -207,6 +207,7 @@ public:
   std::vector<raft_message> sent;
   std::vector<leadership> leaderships;
   std::vector<std::string> errors;
+  bool awaits_clock = false; ///< As a new leader does. Meanwhile its core does not learn what is applied.
   std::size_t flushes = 0;
   std::size_t failures = 0;
   caf::actor stand_in = system.spawn([this](caf::event_based_actor*) { return take_messages(); });

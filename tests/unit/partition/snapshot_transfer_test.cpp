@@ -1,4 +1,4 @@
-/// The import of a leader's snapshot, and of the state in a backup.
+/// The export and import of a leader's snapshot, and of the state in a backup.
 #define CAF_SUITE snapshot_transfer
 #include "tests/unit/partition/copying_replica.hpp"
 
@@ -50,6 +50,24 @@ CAF_TEST(a snapshot of a higher version stops the partition before the state mac
   follower_fixture x;
   x.receive_snapshot(2);
   CAF_CHECK(x.replica.failure().find("the cluster uses version 2") != std::string::npos && x.script->heard.empty());
+}
+
+CAF_TEST(a snapshot that is ahead of the core waits for it instead of failing) {
+  test::copying_replica x{{raft_id{1}}, [](partition_parts& own) { own.options.group.learners = {raft_id{2}}; }};
+  auto has_sent_chunk = [&] {
+    return std::ranges::any_of(x.sent,
+                               [](const auto& each) { return std::holds_alternative<snapshot_chunk>(each.body); });
+  };
+  x.start();
+  x.awaits_clock = true;
+  x.write("a");
+  x.run([&] {
+    x.replica.step(raft_message{x.p, x.n2, x.n1, x.core.current_term(), heartbeat_reply{.wants_snapshot = true}});
+  });
+  CAF_CHECK(!has_sent_chunk() && x.core.snapshots_sent().size() == 1u);
+  x.awaits_clock = false;
+  x.run([&] { x.after_delivery(); });
+  CAF_CHECK(has_sent_chunk());
 }
 
 CAF_TEST(a restored state with a missing part stops the partition) {
