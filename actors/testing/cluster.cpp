@@ -8,6 +8,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <caf/actor_registry.hpp>
+
 #include "actors/caf/virtual_time.hpp"
 #include "actors/common/times.hpp"
 

@@ -3,6 +3,8 @@
 #include <list>
 #include <map>
 
+#include <caf/actor_registry.hpp>
+
 #include "actors/common/node_name_cache.hpp"
 #include "actors/common/redaction.hpp"
 #include "kommander/call.hpp"
