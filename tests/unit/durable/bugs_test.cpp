@@ -41,8 +41,9 @@ const std::string_view inherited_bug = [] {
 
 /// Runs one test of test-durable in a child process, and returns true if it passes.
 bool run_with_bug(std::string_view bug, std::string_view suite, std::string_view test) {
-  auto command = fmt::format("KOMMANDER_BUG={} '{}' -n -v 4 -s '{}' -t '{}'", bug,
-                             std::filesystem::read_symlink("/proc/self/exe").string(), suite, test);
+  auto watchdog_seconds = bug.empty() ? 600 : 30; // a bug may hang, but a correct run may just be slow
+  auto command = fmt::format("KOMMANDER_BUG={} '{}' -n -v 4 -r {} -s '{}' -t '{}'", bug,
+                             std::filesystem::read_symlink("/proc/self/exe").string(), watchdog_seconds, suite, test);
   auto child = kommander::test::run_shell(command);
   if (!child.says(std::string{test}))
     CAF_FAIL("the suite " << suite << " has no test \"" << test << '"');
