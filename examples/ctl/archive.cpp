@@ -130,6 +130,8 @@ private:
     } catch (const copy_failure& failed) {
       report_problem(failed.text());
     } catch (const command_exit& error) {
+      if (error.is_other_cluster) // waiting would leave the new cluster without an archive, and nobody would notice
+        throw other_cluster_error();
       if (error.status != exit_status::unreachable)
         throw;
       report_problem(error.message);
@@ -149,10 +151,14 @@ private:
     if (status.random_cluster_id.empty())
       throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet, or runs release 0.10"};
     if (cluster_id_ != 0 && status.random_cluster_id != fmt::format("{:016x}", cluster_id_))
-      throw rejection(fmt::format("the nodes belong to a different cluster than the archive, as after a restore or the "
-                                  "loss of all disks. Keep {} for a restore, and name a new directory",
-                                  opts_.directory));
+      throw other_cluster_error();
     return status;
+  }
+
+  [[nodiscard]] command_exit other_cluster_error() const {
+    return rejection(fmt::format("the nodes belong to a different cluster than the archive, as after a restore or the "
+                                 "loss of all disks. Keep {} for a restore, and name a new directory",
+                                 opts_.directory));
   }
 
   void extend_current() {

@@ -37,6 +37,8 @@ std::string no_cluster_message(const membership& view, const node_status& node) 
 
 } // namespace
 
+constexpr const char* other_cluster_reason = " belongs to a different cluster than the first node that responded";
+
 command_exit access_denied(const std::string& reason) {
   return {exit_status::rejected,
           escaped(reason) + "\nTo use another credential: --token-file, --certificate or --config", true};
@@ -97,8 +99,7 @@ failure_or<raft_actor> cluster_connection::connect_within_cluster(const endpoint
     cluster_id_ = status->random_cluster_id;
   if (status->random_cluster_id != cluster_id_) {
     connections_.erase(address);
-    return failure{status::errored,
-                   to_string(address) + " belongs to a different cluster than the first node that responded"};
+    return failure{status::errored, to_string(address) + other_cluster_reason};
   }
   verified_.insert(address);
   return node;
@@ -138,6 +139,7 @@ raft_actor cluster_connection::any_node() {
   std::string reasons;
   std::set<endpoint> tried;
   raft_actor stale_node;
+  auto has_met_other_cluster = false;
   while (auto address = next_untried(tried)) {
     tried.insert(*address);
     auto node = connect_within_cluster(*address);
@@ -153,6 +155,7 @@ raft_actor cluster_connection::any_node() {
     }
     if (node.error().code == status::invalid_argument) // for example, an unreadable file
       throw wrong_usage(node.error().message);
+    has_met_other_cluster = has_met_other_cluster || node.error().message.ends_with(other_cluster_reason);
     reasons += "\n  " + escaped(node.error().message);
   }
   if (stale_node) {
@@ -162,6 +165,10 @@ raft_actor cluster_connection::any_node() {
     });
     return stale_node;
   }
+  if (has_met_other_cluster)
+    throw command_exit{.status = exit_status::unreachable,
+                       .message = "the cluster has been replaced, as after a restore. Run the command again" + reasons,
+                       .is_other_cluster = true};
   if (!options_.advice.empty())
     reasons += "\n" + options_.advice;
   throw command_exit{exit_status::unreachable,

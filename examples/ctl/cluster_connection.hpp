@@ -29,6 +29,7 @@ struct command_exit {
   exit_status status = exit_status::done;
   std::string message;           ///< Empty if the command has already printed its result.
   bool is_access_denied = false; ///< True if the credential is unknown or lacks permission.
+  bool is_other_cluster = false; ///< True if the only responding nodes belong to a different cluster than before.
 };
 
 inline command_exit rejection(std::string message) {

@@ -555,9 +555,8 @@ CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup)
     servers.kill(0);
     fs::remove_all(servers.data_dir(0));
     servers.start(0);
-    CAF_CHECK(archiver.comes_to_say("a different cluster"));
-    archiver.process.signal(SIGKILL);
-    archiver.status();
+    CAF_CHECK(archiver.comes_to_say("a different cluster than the archive"));
+    CAF_CHECK_EQUAL(archiver.status(), 1);
     await_command(servers, "kommanderctl backup create nights/tuesday");
     CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "a different cluster"));
     CAF_CHECK(
