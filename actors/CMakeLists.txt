@@ -121,6 +121,6 @@ kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
          durable/admin/index_check.cpp durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
 kommander_module(export USES node LINK ${kommander_rocksdb} COLD
-  ACTORS export/export_actors.cpp export/replayed_backup.cpp export/stored_types.cpp export/table_writer.cpp)
+  ACTORS export/changed_actors.cpp export/export_actors.cpp export/replayed_backup.cpp export/stored_types.cpp export/table_writer.cpp)
 kommander_module(durable_kit USES durable PART_OF testing COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

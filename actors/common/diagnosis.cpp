@@ -167,7 +167,7 @@ cluster_summary summarize(const diagnosis& judged) {
   } else if (!stopped.empty()) {
     result.state = serves_application ? cluster_state::partly_down : cluster_state::down;
     result.headline = serves_application ? "P" + partitions_text(stopped).substr(1)
-                                             + (stopped.size() == 1 ? " takes no writes." : " take no writes.")
+                                             + (stopped.size() == 1 ? " accepts no writes." : " accept no writes.")
                                          : "The cluster is not accepting writes.";
     result.tolerance = "Writes fail already.";
   } else {

@@ -130,7 +130,7 @@ void add_cause(const cluster_view& view, const cause_group& group, finding_list&
   for (const auto* each : group.symptoms)
     consequences.insert(each->subject);
   if (!consequences.empty())
-    text += fmt::format(" Consequences: {}.", join_with(consequences, "; "));
+    text += fmt::format(" This also causes: {}.", join_with(consequences, "; "));
 
   auto with_actor = std::ranges::find_if(group.reports, [](const auto* x) { return !x->actor_type.empty(); });
   const auto& example = with_actor != group.reports.end() ? **with_actor : first;

@@ -93,7 +93,7 @@ bool check_stalled_writes(const cluster_view& view, const partition_view& partit
     cause = "the leader's state machine does not respond, and no other replica has taken over";
   else if (cause = view.describe_unavailable_voters(partition); cause.empty())
     cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader);
-  out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
+  out.add(finding_code::writes_stalled, {}, partition.id, "{accepts|accept} no writes: " + cause + ".",
           "Resolve the other findings for these nodes.");
   return true;
 }

@@ -45,7 +45,7 @@ public:
         "the cluster uses format {}, but this release reads formats up to {}: install the release of the other members",
         format, format_max());
     else
-      node_.logger->info("the upgrade is finalized: the cluster now uses format {}", format);
+      node_.logger->info("the cluster now uses format {}", format);
     logs_.store(format_key, std::to_string(format));
     return format <= format_max();
   }
@@ -56,7 +56,7 @@ public:
       return true;
     auto reason = outdated_machine_error(node_.machine_version, version);
     if (reason.empty())
-      node_.logger->info("the upgrade is finalized: the cluster now uses version {} of the state machine", version);
+      node_.logger->info("the cluster now uses version {} of the state machine", version);
     else
       node_.logger->critical("this node is stopping, because it {}", reason);
     logs_.store(machine_version_key, std::to_string(version));

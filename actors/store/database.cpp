@@ -647,7 +647,7 @@ rocksdb::Status database::flush() {
   auto outcome = flush_gate_.admit([&] { return db_->Flush(immediate_flush()); });
   if (!outcome.ok() || !has_resumed_)
     return outcome;
-  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
+  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it accepts writes. `Flush` then returns without
   // waiting. A flush that is already running may lack the latest writes, but the one after it has them.
   std::unique_lock guard{flush_gate_.mutex};
   auto target = flush_gate_.completed_flushes + 2;

@@ -42,9 +42,9 @@ inline std::string actor_label(const actor_json& actor) {
 }
 
 /// The time is 0 or absent if Kommander 0.10 has saved the state.
-inline std::string last_change_of(const auto& actor) {
+inline std::string last_change_of(const auto& actor, std::string (*format)(std::uint64_t) = format_time) {
   auto time = actor.value("changed_at_ms", std::uint64_t{0});
-  return time != 0 ? format_time(time) : "unknown";
+  return time != 0 ? format(time) : "unknown";
 }
 
 struct write_options {
@@ -95,7 +95,7 @@ public:
                            what + " has an unknown outcome: " + response.reason + ". " + write.advice};
       if (response.status >= 400
           && (response.status < 500 || response.status == 507 || response.code == "handler_failed"))
-        throw rejection(what + " was rejected: " + response.reason);
+        throw rejection(what + (response.status == 404 ? " failed: " : " was rejected: ") + response.reason);
       record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
     }
     throw command_exit{failure_.status, what + " failed at every node:" + failure_.message};

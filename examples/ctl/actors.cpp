@@ -1,5 +1,6 @@
 // Commands for durable actors. They go through HTTP, because only the application can render its own types.
 #include "actor_api.hpp"
+#include "backup_copier.hpp"
 #include "commands.hpp"
 #include "output.hpp"
 
@@ -57,7 +58,7 @@ void print_item(const std::string& section, const view_json& item) {
 void print_sections(const view_json& actor) {
   std::cout << "Version: " << one_line(actor.at("version")) << (actor.at("version") == "0" ? " (no state)\n" : "\n");
   if (actor.at("version") != "0")
-    std::cout << "Last change: " << last_change_of(actor) << '\n';
+    std::cout << "Last change: " << last_change_of(actor, format_precise_time) << '\n';
   for (const auto& section : actor.at("sections")) {
     auto name = one_line(section.at("name"));
     if (name == "history" && actor.at("history_max") == 0)
@@ -311,7 +312,7 @@ void resume_cluster(const options& opts) {
   const auto counts = actor_json::parse(api.request("counting the actors", "GET", "/v1/actors"));
   auto backup_time = counts.value("paused_backup_time_ms", actor_json{});
   if (backup_time.is_null()) // no success, because a leader that has just started does not know of a pause yet
-    throw rejection("the cluster is not paused, as far as its leaders know. If they have just started, try again");
+    throw rejection("the cluster is not paused. If a restored cluster has only just started, try again");
   table due{{{"TYPE", "type"},
              {"MESSAGES", "outbox", true},
              {"EFFECTS", "effects", true},

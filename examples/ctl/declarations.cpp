@@ -490,8 +490,8 @@ private:
     auto& log = add_object(object_group, "log", "Read and append entries, query the state machine");
     auto add_raw = [&](const char* name, const char* text, runner run, const std::string& on_plain_log) -> CLI::App& {
       return *add(log, name, text, run, access_level::administer)
-                .footer("On a plain log, " + on_plain_log
-                        + " is enough. The permission below is for the key-value\nstore and for durable actors.");
+                .footer("Unless the cluster serves the key-value store or durable actors, the\npermission "
+                        + on_plain_log + " is enough.");
     };
     auto& entries = add_raw("show", "Show the committed entries of a partition", show_log, "read");
     add_partition(entries);
@@ -668,7 +668,10 @@ private:
     add_count(*purge);
     for (auto* command : {add_repair("purge-effects", "Discard an actor's pending effects, and print them"),
                           add_repair("purge-timers", "Cancel an actor's timers, and print them")}) {
-      add_parameter(command, "--message", "message", "Only the effects or messages of this type")->option_text("TYPE");
+      add_parameter(command, "--message", "message",
+                    command->get_name() == "purge-timers" ? "Only the timers with this type of message"
+                                                          : "Only the effects of this type")
+        ->option_text("TYPE");
       add_count(*command);
     }
   }

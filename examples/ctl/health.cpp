@@ -109,7 +109,7 @@ void show_health(const options& opts) {
     if (report.takes_writes() && report.has_application_outage())
       out.write("The application has an outage, although all partitions accept writes.", tone::bad);
     else if (report.takes_writes())
-      out.write("All partitions take writes.", tone::good);
+      out.write("All partitions accept writes.", tone::good);
     else
       out.write("No writes in " + (unavailable.empty() ? "any partition" : partitions_text(unavailable)) + ".",
                 tone::bad);

@@ -163,7 +163,8 @@ http_result http_client::stream(const std::string& path, const std::function<boo
   if (auto reason = tls_error_(); !found && !reason.empty())
     return to_result(found, reason);
   if (!found)
-    return {0, "the response is incomplete: " + to_string(found.error()), {}, 0, 0};
+    return {
+      0, "the response is incomplete, because the connection failed (" + to_string(found.error()) + ")", {}, 0, 0};
   if (!response.ok())
     response.reason = problem_field(error_body, "reason", error_body);
   return response;

@@ -31,10 +31,12 @@ void add_mismatch(index_comparison& result, const actor_json& mismatch) {
 void compare_all_parts(actor_api_client& api, std::uint64_t entries_total, index_comparison& result) {
   progress status_line;
   auto shown_at = std::chrono::steady_clock::now();
+  std::uint64_t skipped = 0;
   for (actor_json path = "/v1/actor-index-check"; path.is_string();) {
     auto part = actor_json::parse(api.request("the comparison", "GET", path.get<std::string>()));
     result.actors += part.at("actors").get<std::uint64_t>();
     result.entries += part.at("entries").get<std::uint64_t>();
+    skipped += part.at("skipped").get<std::uint64_t>();
     for (const auto& mismatch : part.at("mismatches"))
       add_mismatch(result, mismatch);
     path = part.at("next");
@@ -44,6 +46,9 @@ void compare_all_parts(actor_api_client& api, std::uint64_t entries_total, index
                                    result.entries, entries_total));
     }
   }
+  if (skipped > 0)
+    result.error = fmt::format("only a newer release of the application can read {}. Start it, and check again",
+                               pluralize(skipped, "state"));
 }
 
 std::string index_remedy(const std::string& index) {

@@ -40,7 +40,7 @@ struct survivors {
     return is_majority(best.voters) && (best.former_voters.empty() || is_majority(best.former_voters));
   }
 
-  /// True if it may still take writes.
+  /// True if it may still accept writes.
   [[nodiscard]] bool is_running() const {
     return has_majority()
            && std::ranges::any_of(replicas, [](const auto& x) { return x.status.role == raft_role::leader; });
@@ -158,7 +158,7 @@ private:
     backup.milliseconds = std::max(backup.milliseconds, backup.writer.last_time(id));
   }
 
-  /// A partition with a leader may still take writes, so that leader must confirm the time.
+  /// A partition with a leader may still accept writes, so that leader must confirm the time.
   void copy_running_log(open_backup& backup, partition_id id) {
     if (const auto& partition = survivors_of(id); partition.is_running())
       copier_.retry(

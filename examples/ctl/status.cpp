@@ -216,7 +216,7 @@ void write_summary(screen& out, const cluster_snapshot& snapshot) {
   auto all = snapshot.partitions.size();
   out.write("Cluster " + snapshot.cluster_id + ": " + std::to_string(up) + " of "
               + pluralize(snapshot.nodes.size(), "member") + " up, " + std::to_string(accepting) + " of "
-              + pluralize(all, "partition") + " take writes.",
+              + pluralize(all, "partition") + " accept writes.",
             accepting == all ? tone::good : tone::bad);
 }
 

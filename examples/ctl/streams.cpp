@@ -4,6 +4,7 @@
 #include "http_client.hpp"
 #include "output.hpp"
 
+#include <kommander/export.hpp>
 #include <kommander/text_encoding.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/chrono.h>
@@ -26,12 +27,23 @@ std::string payload_preview(std::string_view base64) {
   return base64.size() > preview_base64_max ? result + " ..." : result;
 }
 
+/// An entry of durable actors is unreadable, so it shows as the list of the actors that it changes.
+std::string payload_text(const std::string& type, const std::string& base64) {
+  auto actors = changed_actors(type, bytes{from_base64(base64).value_or("")});
+  if (!actors)
+    return payload_preview(base64);
+  std::vector<std::string> names;
+  for (const auto& actor : *actors)
+    names.push_back(fmt::format("{}/{}{}", actor.type, actor.name, actor.has_state ? "" : " (no state)"));
+  return join(names, ", ");
+}
+
 std::string entry_row(const nlohmann::ordered_json& entry) {
   auto time = entry.value("time_ms", std::uint64_t{0});
   return escaped(fmt::format("{:>10}  {:>4}  {:<27}  {:<13}  {:<12}  {}", entry.at("index").dump(),
                              entry.at("term").dump(), time != 0 ? format_precise_time(time) : "",
                              entry.value("kind", ""), entry.value("type", ""),
-                             payload_preview(entry.value("payload_base64", ""))));
+                             payload_text(entry.value("type", ""), entry.value("payload_base64", ""))));
 }
 
 std::string event_row(const std::string& name, const nlohmann::ordered_json& fields) {

@@ -296,7 +296,7 @@ struct reported_problem {
   std::string examples = {}; ///< With a `count`: the part of `text` that describes individual items.
 
   static constexpr std::size_t links_max = 64; ///< The node drops further `faults` and `causes`.
-  /// The fault of a partition that takes no writes. While there is one, a problem with this cause has no finding.
+  /// The fault of a partition that accepts no writes. While there is one, a problem with this cause has no finding.
   static constexpr std::uint64_t unavailable_partition = 1;
 };
 

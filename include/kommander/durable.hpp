@@ -801,6 +801,7 @@ struct index_check {
   std::uint64_t entries = 0; ///< Entries that were compared with their states.
   std::vector<index_mismatch> mismatches = {}; ///< What this part has found.
   std::optional<std::string> next = {};        ///< Pass as `after` to continue. Unset at the end.
+  std::uint64_t skipped = 0; ///< States that only a newer release of the application can read. Not counted in `actors`.
 };
 
 /// Kind of an `actor_problem`.

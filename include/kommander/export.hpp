@@ -5,8 +5,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -78,5 +80,17 @@ struct export_request {
 /// directory lacks space. After an error, discard what the sink has received.
 KOMMANDER_NEEDS_ROCKSDB
 failure_or<backup_report> export_actors(const export_request& request, export_sink& sink);
+
+/// An actor that a log entry changes.
+struct changed_actor {
+  std::string type;       ///< The type's name in `KOMMANDER_FIELDS`.
+  std::string name;       ///< The actor's name.
+  bool has_state = false; ///< False if the entry destroys the actor, or stores a response for one that does not exist.
+};
+
+/// Returns the actors that a committed entry of durable actors changes, given the entry's type and payload. Unset for any
+/// other entry, including those of Kommander 0.10.
+KOMMANDER_NEEDS_ROCKSDB
+std::optional<std::vector<changed_actor>> changed_actors(std::string_view entry_type, const bytes& payload);
 
 } // namespace kommander

@@ -602,7 +602,7 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   auto results = x.respond(leader, batch).results;
   CAF_CHECK_EQUAL(results[0].reason, "");
   CAF_CHECK_EQUAL(results[1].reason, "the word is forbidden");
-  auto named = "thrown at entry " + to_string(results[2].index) + " (type \"a\")";
+  auto named = "threw at entry " + to_string(results[2].index) + " (type \"a\")";
   CAF_CHECK_NOT_EQUAL(results[2].reason.find(named), std::string::npos);
   x.wait_until([&] { return x.call(1, rollback_proposal{p, results[2].ticket}).ok(); }, "the entry is removed");
   for (auto number : x.up())

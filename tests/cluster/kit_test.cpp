@@ -174,7 +174,7 @@ CAF_TEST(a timeout names the missing condition) {
   x.crash(2);
   CAF_CHECK(
     contains(x.failure_of([&] { x.leader_of(data); }), "needs 2 of 3 voters, and the nodes that are up are: 3"));
-  CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 does not run"));
+  CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 is not running"));
   CAF_CHECK(contains(x.failure_of([&] { x.stop(0); }), "there is no node 0; the nodes are 1 to 3"));
   auto asked = x.ask<leader_result>(x.node(1), get_leader{data});
   CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "is not running"));
@@ -220,7 +220,7 @@ CAF_TEST(a node that cannot lead is rejected with the cause) {
   x.crash(3);
   auto before = x.now();
   CAF_CHECK(contains(why(9), "there is no node 9"));
-  CAF_CHECK(contains(why(3), "node 3 cannot lead partition 1: the node does not run"));
+  CAF_CHECK(contains(why(3), "node 3 cannot lead partition 1: the node is not running"));
   CAF_CHECK(contains(why(reader), "a read-only member never leads"));
   CAF_CHECK(contains(why(2, partition_id{7}), "partition 7: the partition does not exist"));
   CAF_CHECK(x.now() == before);

@@ -234,7 +234,7 @@ CAF_TEST(after a restart the error names the entry that the state machine cannot
   CAF_CHECK(cluster.stop(1).code == status::success);
   CAF_REQUIRE(cluster.start(1).ok());
   events = cluster.listen(1);
-  auto is_named = [&] { return count(events, "has thrown at entry " + to_string(response.index - 1)) > 0; };
+  auto is_named = [&] { return count(events, "threw at entry " + to_string(response.index - 1)) > 0; };
   CAF_CHECK(cluster.scheduler.run_until(is_named, 30s));
   CAF_CHECK_EQUAL(cluster.journal_of(1).size(p), 1u);
 }

@@ -132,7 +132,8 @@ CAF_TEST(a partition that was only on a lost disk is named in the log and remove
     auto says = [&](const std::string& words) {
       return eventually([&] { return servers.output_of(other).find(words) != std::string::npos; });
     };
-    CAF_CHECK(says("finding no_majority: Partition 1 has no majority and takes no writes: " + cluster::name_of(lost)));
+    CAF_CHECK(
+      says("finding no_majority: Partition 1 has no majority and accepts no writes: " + cluster::name_of(lost)));
     CAF_CHECK(says("firewalls to " + to_string(servers.raft_address(lost))));
     auto remove = [&](std::vector<std::string> words) {
       words.insert(words.begin(), {"partition", "remove", "1", "--allow-unowned-keys", "--yes", "--timeout", "1s"});

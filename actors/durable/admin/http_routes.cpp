@@ -310,6 +310,7 @@ typed_json response_body(const http_request& request, const index_check& found) 
   };
   return json_object({{"actors", json_number(found.actors)},
                       {"entries", json_number(found.entries)},
+                      {"skipped", json_number(found.skipped)},
                       {"mismatches", json_array(found.mismatches, mismatch)},
                       {"next", next_page("/v1/actor-index-check", request.query, found.next)}});
 }
@@ -541,12 +542,14 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
       return (route.request.method == "POST" ? serve_message : serve_watch)(route, offer, path[1]);
     others.insert(offer.message);
   }
-  throw failure{status::not_found,
-                "this node does not offer the message \"" + path[2].substr(0, 60) + "\" of the type \""
-                  + path[0].substr(0, 60) + "\". It offers " + (others.empty() ? "none" : join_with(others, ", "))
-                  + " of this type"
-                  + (others.empty() && !types.empty() ? ", but some of the types " + join_with(types, ", ") : "")
-                  + "; the application adds one with durable_options::offer_http"};
+  std::string alternatives = "It offers no messages";
+  if (!others.empty())
+    alternatives = "It offers " + join_with(others, ", ");
+  else if (!types.empty())
+    alternatives = "The offered types are " + join_with(types, ", ");
+  throw failure{status::not_found, fmt::format("this node does not offer the message \"{}\" of the type \"{}\". {}; "
+                                               "the application adds one with durable_options::offer_http",
+                                               path[2].substr(0, 60), path[0].substr(0, 60), alternatives)};
 }
 
 // -- index queries ----------------------------------------------------------------------------------------------------

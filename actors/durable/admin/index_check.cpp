@@ -53,6 +53,11 @@ private:
       if (index.type != actor.type || state_.backfills.contains(index.id))
         continue;
       auto expected = expected_entries(index, actor, record);
+      if (!expected && expected.error().code == status::unknown_fields) { // as after a rollback; that is no damage
+        --result.actors;
+        ++result.skipped;
+        return;
+      }
       if (!expected) {
         report(actor, index, "the state cannot be compared: " + expected.error().message);
         continue;
@@ -86,7 +91,7 @@ private:
       return std::vector<std::string>{};
     const auto* type = app_.find(actor.type);
     if (type == nullptr)
-      return unknown_type_error(actor.type, type_names(app_));
+      return failure{status::unknown_fields, unknown_type_error(actor.type, type_names(app_)).message};
     return entries_of(index, actor.name, type->state_shape(), *record->state);
   }
 

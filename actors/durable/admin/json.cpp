@@ -415,7 +415,9 @@ private:
 
   void require_known_fields(const shape& type, const json& value) const {
     auto fields = [&type] {
-      return type.parts.empty() ? "no fields" : "the fields " + join_with(type.parts, ", ", &shape::part::name);
+      return type.parts.empty() ? "no fields"
+                                : (type.parts.size() == 1 ? "the field " : "the fields ")
+                                    + join_with(type.parts, ", ", &shape::part::name);
     };
     if (!value.is_object())
       require(false, value, "an object with " + fields());

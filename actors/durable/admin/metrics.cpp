@@ -319,8 +319,8 @@ void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point 
 void add_outdated_release(const host_metrics::snapshot& live, std::chrono::steady_clock::time_point now,
                           std::vector<reported_problem>& to) {
   if (live.newer_states > 0) {
-    auto text = fmt::format("Their states use a field that this node's release lacks, so it does not serve them. It "
-                            "has seen {}{}, such as {}.",
+    auto text = fmt::format("Their states use a field that the running release lacks, so they are not served. Actors "
+                            "seen so far: {}{}, such as {}.",
                             live.newer_states, live.newer_states < host_metrics::newer_states_max ? "" : " or more",
                             describe_actor(live.newer_state_sample));
     auto& added = add_problem(to, finding_code::release_outdated, "Actors of a newer release", text,
@@ -330,8 +330,8 @@ void add_outdated_release(const host_metrics::snapshot& live, std::chrono::stead
   auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
   if (last == live.unknown_requests.end() || now - last->second.at >= unknown_request_window)
     return;
-  auto& added = add_problem(to, finding_code::release_outdated, "Unknown requests",
-                            "This node's release cannot handle them. Last failure: " + last->second.reason,
+  auto& added = add_problem(to, finding_code::release_outdated, "Requests of a newer release",
+                            "The running release cannot handle them. Last failure: " + last->second.reason,
                             "Start the newest release of the application on all nodes.");
   added.faults = {fault_id(fault_kind::outdated_release)};
   if (live.newer_states > 0)

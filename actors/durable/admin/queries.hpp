@@ -22,7 +22,7 @@ KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, sus
                  sections, changed_at)
 KOMMANDER_FIELDS(actor_summary, name, state, state_error, changed_at)
 KOMMANDER_FIELDS(index_mismatch, actor, index, reason)
-KOMMANDER_FIELDS(index_check, actors, entries, mismatches, next)
+KOMMANDER_FIELDS(index_check, actors, entries, mismatches, next, skipped)
 KOMMANDER_FIELDS(open_wait, actor, message, peer, time)
 KOMMANDER_OPEN_ENUM(problem_kind)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)

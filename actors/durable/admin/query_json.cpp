@@ -75,11 +75,14 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
     range.equal += parse_index_value(*next, where[next->name]);
     where.erase(next->name);
   }
-  if (!where.empty())
+  if (!where.empty()) {
+    auto extra = where.begin().key();
+    auto is_after_gap = std::any_of(next, fields.end(), [&](const auto& field) { return field.name == extra; });
+    auto remedy = is_after_gap ? fmt::format("add a value for {}, which comes first", next->name)
+                               : "use these names. A nested field is one key, such as \"address.city\"";
     throw invalid_argument(
-      fmt::format("\"where\" has {}, but the fields of the index are {}: give values only for the "
-                  "first of them, without a gap, and name a nested field in one key, such as \"address.city\"",
-                  where.begin().key().substr(0, 60), names));
+      fmt::format("\"where\" has {}, but the fields of the index are {}: {}", extra.substr(0, 60), names, remedy));
+  }
   range.has_all_fields = next == fields.end();
   if (range.has_all_fields && (request.contains("from") || request.contains("until")))
     throw invalid_argument(fmt::format(

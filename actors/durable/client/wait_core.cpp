@@ -48,8 +48,9 @@ failure wait_core::waiter::timeout_error(const std::string& last_error) const {
 void wait_core::waiter::fail(failure cause) const {
   auto is_workflow = is_promise || incarnation != 0;
   if (is_workflow && !is_result(cause.code)) {
-    auto text = "the request was applied, but the wait for its result ended with " + std::string{to_string(cause.code)};
-    text += ": " + cause.message;
+    auto how =
+      cause.code == status::not_yet ? std::string{"timed out"} : "ended with " + std::string{to_string(cause.code)};
+    auto text = "the request was applied, but the wait for its result " + how + ": " + cause.message;
     if (cause.code != status::not_found)
       text += ". To wait again, repeat the request with its idempotency key";
     cause = {status::accepted, std::move(text)};

@@ -66,7 +66,8 @@ failure_or<index_catalog> parse_indexes(const detail::metadata_value& stored) {
 }
 
 failure conflict_with(const detail::metadata_value& stored, const std::string& reason) {
-  return {status::schema_conflict, reason + ". The cluster's schema has version " + std::to_string(stored.version)};
+  return {status::schema_conflict,
+          reason + ". For --replace-schema, the cluster's schema has version " + std::to_string(stored.version)};
 }
 
 /// Overwrites in place: a torn copy fails its checksum, and no copy is safer than an outdated one.
@@ -317,11 +318,10 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
   auto stored = metadata_copy{release.saved}.values[catalog_key];
   if (auto current = parse_catalog(stored); current && stored.version > release.replaces)
     if (auto next = accept(*current, release.own); !next)
-      return conflict_with(stored,
-                           next.error().message
-                             + ". Meanwhile, start the release that last ran here. Only if --replace-schema was used "
-                               "while this node was down, delete "
-                             + copy_path(directory));
+      return conflict_with(stored, next.error().message
+                                     + ". Meanwhile, start the release that last ran here. (Exception: if the schema "
+                                       "was replaced while this node was down, its copy is outdated. Then delete "
+                                     + copy_path(directory) + ")");
   return release;
 }
 

@@ -25,7 +25,7 @@ export const riskOf = (action, query) => fetchJson('/v1/risk' + queryOf({action,
 /** Returns the risk of a write to keys or actors. `confirm`: the word to type if it destroys data. */
 export async function riskOfWrite(effect, confirm = null, risks = []) {
   const {takes_writes: takesWrites} = await fetchJson('/v1/diagnosis');
-  if (!takesWrites) risks = [...risks, 'Some partitions take no writes, so the request may fail or stay undecided.'];
+  if (!takesWrites) risks = [...risks, 'Some partitions accept no writes, so the request may fail or stay undecided.'];
   return {verdict: confirm ? 'dangerous' : risks.length > 0 ? 'risky' : 'safe', effect, risks, confirm};
 }
 

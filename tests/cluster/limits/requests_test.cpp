@@ -217,7 +217,7 @@ CAF_TEST(a node rejects the membership change after 256 pending ones) {
   x.lose<append_request>();
   auto open = x.crowd(x.leader, 256, change);
   CAF_CHECK(all_wait(open));
-  CAF_CHECK(says(x.respond(x.leader, change), full, "256 requests wait for changes of members"));
+  CAF_CHECK(says(x.respond(x.leader, change), full, "256 requests are waiting for membership changes"));
   CAF_CHECK_EQUAL(x.count(open, status::success), 0u);
   x.lose<>();
   x.scheduler.run_for(5s);

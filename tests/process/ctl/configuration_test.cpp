@@ -64,7 +64,7 @@ CAF_TEST(a wrong or unreadable configuration names the file and the remedy) {
   own_config(home, "\nnodes = a:1\n");
   CAF_CHECK(rejects("kommanderctl.conf:2: nodes is not an option of this file. Did you mean node?"));
   own_config(home, "yes = true\n");
-  CAF_CHECK(rejects("yes is no option for this file"));
+  CAF_CHECK(rejects("yes is not an option of this file"));
   own_config(home, "timeout = 5\n");
   CAF_CHECK(rejects("kommanderctl.conf:1: timeout is wrong"));
   auto path = own_config(home, "token-file = token\n");

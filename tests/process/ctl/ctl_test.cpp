@@ -80,7 +80,7 @@ void with_known_cluster(const cluster_options& options, Test test) {
 CAF_TEST(one address shows the whole cluster in tables and in JSON) {
   with_known_cluster(long_timeout_options(4), [](cluster& servers, client&) {
     auto status = output_of(servers, {"status"});
-    CAF_CHECK(contains(status, "3 of 3 members up, 5 of 5 partitions take writes."));
+    CAF_CHECK(contains(status, "3 of 3 members up, 5 of 5 partitions accept writes."));
     for (std::string name : {"n1", "n2", "n3"})
       CAF_CHECK(contains(status, "\n" + name + "  "));
     auto is_low_on_space = contains(status, "! The disk of n1 has only"); // the disk of this machine
@@ -101,7 +101,7 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK(contains(output_of(servers, {"partition", "list", "9"}, rejected), "no partition 9"));
     CAF_CHECK(contains(output_of(servers, {"settings", "n2"}), "node_name"));
     CAF_CHECK(contains(output_of(servers, {"metrics", "n3"}), "# TYPE kommander_proposals_total counter"));
-    CAF_CHECK(contains(output_of(servers, {"health"}, done, all), "All partitions take writes."));
+    CAF_CHECK(contains(output_of(servers, {"health"}, done, all), "All partitions accept writes."));
     CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "--wait", "n2"}), "n2 can be stopped"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "can-stop", "n2", "n3", "--json"}, rejected), "$.can_stop"),
                     "0");
@@ -379,7 +379,8 @@ CAF_TEST(a member with an empty disk does not count for a majority until it has 
     std::string status;
     CAF_CHECK(eventually([&] {
       status = run_ctl(servers, all, {"status"}).output;
-      return contains(status, "Partitions 0 to 2 have no majority") && contains(status, "n3 runs with an empty disk");
+      return contains(status, "Partitions 0 to 2 have no majority")
+             && contains(status, "n3 is running with an empty disk");
     }));
     CAF_MESSAGE(status);
     CAF_CHECK(!contains(status, "--force") && !contains(status, "empty directory")); // both would delete data

@@ -27,6 +27,23 @@ KOMMANDER_DURABLE(parcel, cancel_order)
 KOMMANDER_INDEX(parcel, by_gift, is_gift, source)
 KOMMANDER_INDEX(parcel, by_floor, floors)
 
+/// The next release of `order`.
+struct shelved_order {
+  order_phase phase = order_phase::reserving;
+  order_time since;
+  std::string coupon;
+  std::string shelf;
+
+  void on(const update& next) {
+    shelf = next.coupon;
+  }
+
+  void on(const cancel_order&) {}
+};
+KOMMANDER_FIELDS_AS(shelved_order, "order", phase, since, coupon, shelf)
+KOMMANDER_DURABLE(shelved_order, update, cancel_order)
+KOMMANDER_INDEX(shelved_order, by_shelf, shelf)
+
 struct order_node : durable_test_node {
   template <class... Types>
   void start_with_indexes(int count) {
@@ -161,6 +178,33 @@ CAF_TEST(check fails if a state has changed without its entries) {
   CAF_CHECK(checked.says("Remedy: declare the index order.by_coupon under a new name"));
   CAF_CHECK(!checked.says("by_phase") && !checked.says("intact"));
   CAF_CHECK(ends(1, R"("mismatches_total":120,"mismatches":[{"type":"order","name":"1)", "kommanderctl check --json"));
+}
+
+CAF_TEST(check skips the states of a newer release after a rollback) {
+  start<unindexed_order>();
+  stop_node();
+  start_with_indexes<shelved_order>(1);
+  send<shelved_order>("new", update{.coupon = "top"});
+  send<shelved_order>("old", update{});
+  stop_node();
+  start<unindexed_order>();
+  auto checked = shell("kommanderctl check");
+  CAF_CHECK(checked.status == 3 && checked.says("only a newer release") && !checked.says("DIFFER"));
+  stop_node();
+  start_with_indexes<shelved_order>(1);
+  CAF_CHECK(ends(0, "the entries match the states (2 actors, 2 entries)", "kommanderctl check"));
+}
+
+CAF_TEST(the log names the actors that each entry changes) {
+  start<unindexed_order>();
+  send<unindexed_order>("kept", update{});
+  send<unindexed_order>("lost", update{});
+  send<unindexed_order>("lost", cancel_order{});
+  auto entries = output_of(
+    "for p in $(kommanderctl partition list --json | jq '.partitions[].partition'); do kommanderctl log show $p; done");
+  CAF_CHECK(entries.find(" order/kept\n") != std::string::npos);
+  CAF_CHECK(entries.find(" order/lost\n") < entries.find(" order/lost (no state)\n"));
+  CAF_CHECK(entries.find(" order/lost (no state)\n") != std::string::npos);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -485,8 +485,8 @@ CAF_TEST(a key makes a retry at another node safe and wrong requests change noth
   CAF_CHECK(fails(send("ann/deposit", R"({"cent":6})"), 400, "not_applied", "unknown field"));
   CAF_CHECK(fails(send("ann/transfer", R"({"to":"bob","cents":6})"), 422, "rejected", "not enough money"));
   CAF_CHECK(fails(send("ann/steal", "{}"), 404, "not_applied", "It offers deposit, freeze, transfer"));
-  CAF_CHECK(fails(request(0, "POST", "/v1/actors/vault/ann/deposit"), 404, "not_applied",
-                  "It offers none of this type, but some of the types account"));
+  CAF_CHECK(
+    fails(request(0, "POST", "/v1/actors/vault/ann/deposit"), 404, "not_applied", "The offered types are account"));
   CAF_CHECK(fails(send("a%00b/deposit", "{}"), 400, "not_applied", "name"));
   CAF_CHECK(fails(send(std::string(513, 'a') + "/deposit", "{}"), 400, "not_applied", "512"));
   auto large = R"({"to":")" + std::string(durable_message_bytes_max, 'x') + "\"}";

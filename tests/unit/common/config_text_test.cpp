@@ -100,7 +100,7 @@ CAF_TEST(an error names the file and the line but not the value) {
                                                        {"key =", "key has an empty value"},
                                                        {"key = # hidden", "key has an empty value"},
                                                        {"key = \"\"", "key has an empty value"},
-                                                       {"key = \"hidden", "key has a quote that does not end"},
+                                                       {"key = \"hidden", "key has an unterminated quote"},
                                                        {"key = \"a\" hidden", "key has text after its closing quote"},
                                                        {"key = hidden\x1b", "key has a control character"},
                                                        {"= hidden", "the line has no name"},

@@ -482,7 +482,7 @@ CAF_TEST(an automatic split that loses its copy under the fence is rolled back) 
       x.lead(2);
     else
       x.reject_export(status::errored, "no such export");
-    CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: a change of leaders or an error"));
+    CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: a leader change or an error"));
   }
 }
 

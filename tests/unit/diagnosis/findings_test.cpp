@@ -26,12 +26,12 @@ CAF_TEST(a lost majority names its partitions and members and the fitting remedy
   x.place(2, {raft_id{4}});
   x.kill(4);
   CAF_CHECK_EQUAL(x.codes(), "no_majority member_down");
-  CAF_CHECK(x.says(no_majority, "Partition 2 has no majority and takes no writes: n4 does not respond."));
+  CAF_CHECK(x.says(no_majority, "Partition 2 has no majority and accepts no writes: n4 does not respond."));
   CAF_CHECK(x.says(no_majority, "kommanderctl partition remove"));
   CAF_CHECK(x.says(member_down, "10.0.0.4:4000") && !x.says(member_down, "empty directory"));
   CAF_CHECK(!x.judged().takes_writes());
   x.kill(3); // half of the voters is no majority, although n1 still believes that it leads
-  CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and take no writes: n3 and n4 do not respond."));
+  CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and accept no writes: n3 and n4 do not respond."));
   CAF_CHECK(x.says(no_majority, "kommanderctl backup salvage") && !x.says(no_majority, "--force"));
   x.map.partitions[1].state = partition_state::removed;
   CAF_CHECK(!x.says(no_majority, "Partition 2"));
@@ -131,7 +131,7 @@ CAF_TEST(a leader that cannot read is an outage although no entry waits) {
   x.replica(1).load.machine_stalled = true;
   CAF_CHECK(x.judged().takes_writes()); // another replica may take over
   x.replica(1).stalled_for = 30s;
-  CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "Partition 1 takes no writes: the leader's disk"));
+  CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "Partition 1 accepts no writes: the leader's disk"));
   x.replica(1).load.disk_stalled = false;
   CAF_CHECK(!x.judged().takes_writes() && x.says(writes_stalled, "the leader's state machine"));
 }
@@ -154,7 +154,7 @@ CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
 CAF_TEST(a learner and a superseded process are not ready) {
   healthy x;
   x.map.roster.members[0].role = member_role::learner;
-  CAF_CHECK(!x.judged().is_ready() && x.says(member_joining, "n1 catches up"));
+  CAF_CHECK(!x.judged().is_ready() && x.says(member_joining, "n1 is catching up"));
   x = healthy{};
   x.replica(1, 2).votes = false; // the roster is ahead of the group
   CAF_CHECK(!x.judged().is_ready());
@@ -170,7 +170,7 @@ CAF_TEST(a partition with a leader takes no writes if its disks are full or it c
   x.node(2).disk_full = true;
   CAF_CHECK(x.judged().takes_writes() && x.codes() == "disk_full");
   x.node(3).log_failure = "input/output error";
-  CAF_CHECK(x.says(writes_stalled, "Partitions 0 to 2 take no writes: n2 has a full disk, n3 cannot write its log."));
+  CAF_CHECK(x.says(writes_stalled, "Partitions 0 to 2 accept no writes: n2 has a full disk, n3 cannot write its log."));
   CAF_CHECK(x.says(log_failed, "input/output error") && !x.judged().takes_writes());
   x = healthy{};
   x.replica(1).last = log_index{1001};
@@ -180,7 +180,7 @@ CAF_TEST(a partition with a leader takes no writes if its disks are full or it c
     CAF_CHECK_EQUAL(x.judged().takes_writes(), !is_disk_stalled);
   }
   x.replica(1).stalled_for = 30s;
-  CAF_CHECK(x.says(writes_stalled, "Partition 1 takes no writes: no majority has stored"));
+  CAF_CHECK(x.says(writes_stalled, "Partition 1 accepts no writes: no majority has stored"));
   x.replica(1).applied = log_index{999};
   x.replica(1).load.machine_stalled = true;
   CAF_CHECK_EQUAL(x.codes(), "writes_stalled machine_stalled");
@@ -322,7 +322,7 @@ CAF_TEST(a handler that hangs for its whole type has one finding and hides no ot
                                          linked(threads_abandoned, "Abandoned threads", 12, 11),
                                          linked(actor_suspended, "Suspended actors of order", 11, 10)};
   CAF_CHECK_EQUAL(x.codes(), "type_suspended");
-  CAF_CHECK(x.says(type_suspended, "Consequences: Abandoned threads; Suspended actors of order."));
+  CAF_CHECK(x.says(type_suspended, "This also causes: Abandoned threads; Suspended actors of order."));
   x.node(3).application.problems.back().causes.clear();
   x.node(3).application.problems.push_back(linked(message_backlog, "Message backlog of order", 13, 99));
   CAF_CHECK_EQUAL(x.codes(), "type_suspended actor_suspended message_backlog");

@@ -32,7 +32,7 @@ CAF_TEST(a cluster tolerates as many failures as its weakest partition) {
   CAF_CHECK_EQUAL(summary_of(x), "degraded 0");
   x.kill(4);
   CAF_CHECK_EQUAL(summary_of(x), "partly_down");
-  CAF_CHECK(summarize(x.judged()).headline == "Partitions 0 and 1 take no writes.");
+  CAF_CHECK(summarize(x.judged()).headline == "Partitions 0 and 1 accept no writes.");
   x.kill(2);
   CAF_CHECK_EQUAL(summary_of(x), "down");
   x.map = {};

@@ -385,9 +385,9 @@ CAF_TEST(an older leader rejects requests for a state with a new field and keeps
   CAF_CHECK(code_of(x.call<older::purse>("ann", older::total{})) == status::unknown_fields);
   CAF_CHECK_EQUAL(must(x.call<older::purse>("bob", older::add{1})), 1);
   x.run_for(3min);
-  CAF_CHECK(reports_problem(x, 2, "has seen 1, such as purse \"ann\""));
+  CAF_CHECK(reports_problem(x, 2, "seen so far: 1, such as purse \"ann\""));
   x.move_leader(x.split_at<older::purse>("ann"), 1);
-  CAF_CHECK(!reports_problem(x, 2, "has seen"));
+  CAF_CHECK(!reports_problem(x, 2, "seen so far"));
   CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1}, {"key"})), 7126);
   x.check_replicas();
 }

@@ -215,7 +215,7 @@ CAF_TEST(a connection to one port makes the other ports of the node check the fi
   from = *visited;
   replace(issue(dialing.request, &other_ca));
   CAF_CHECK(opens());
-  CAF_CHECK(contains((*quiet)->reload_problem(), "no CA"));
+  CAF_CHECK(contains((*quiet)->reload_problem(), "not signed by a CA"));
   replace(issue(dialing.request, &test_ca));
   CAF_CHECK(opens());
   CAF_CHECK_EQUAL((*quiet)->reload_problem(), "");

@@ -117,7 +117,7 @@ CAF_TEST(a server with an expired certificate is rejected) {
 CAF_TEST(a node that dials with an expired certificate is rejected) {
   dialing.request.begin = -48h;
   dialing.request.end = -1h;
-  CAF_CHECK(accepting_rejects("\"CN=node 1\" has expired"));
+  CAF_CHECK(accepting_rejects("\"CN=node 1\" expired"));
 }
 
 CAF_TEST(a certificate that is not valid yet is rejected on either side) {
