@@ -80,7 +80,7 @@ CAF_TEST(a request needs few allocations) {
     CAF_CHECK_LESS(cluster.send_to_each("a", to_deposit), 85.0);
     CAF_CHECK_LESS(cluster.send_to_each("a", to_transfer), partitions == 1 ? 125.0 : 170.0);
     CAF_CHECK_LESS(cluster.send_to_each("b", to_deposit), 105.0);
-    CAF_CHECK_LESS(cluster.send_to_each("a", [](std::size_t) { return get_balance{}; }), 85.0); // 80 with CAF 1.x
+    CAF_CHECK_LESS(cluster.send_to_each("a", [](std::size_t) { return get_balance{}; }), 78.0);
   }
 }
 
