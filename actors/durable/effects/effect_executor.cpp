@@ -13,9 +13,16 @@ using executor_actor = cafx::typed<void(local_task)>;
 constexpr int report_attempts_max = 30;
 constexpr millis report_retry_delay{100};
 
-/// Per-host limits on reports. The in-flight limit leaves the host capacity for other tasks, but fills its window for
-/// requests, which then slow down. Otherwise they would outrun the reports, and the next host would repeat those effects.
-constexpr std::size_t inflight_reports_max = 512, queued_reports_max = 65'536;
+/// Reports in flight for each host. This leaves the host capacity for other tasks, but fills its window for requests,
+/// which then slow down.
+constexpr std::size_t inflight_reports_max = 512;
+
+/// While this many results of a host are queued, its attempts do not start. Effects could otherwise outrun their reports
+/// without bound, and each result that is not committed in time repeats its effect.
+constexpr std::size_t queued_results_max = 512;
+
+/// Beyond this many queued reports of skipped attempts, a host counts further ones as lost.
+constexpr std::size_t queued_skips_max = 65'536;
 
 /// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
 constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;
@@ -144,22 +151,30 @@ private:
 
   struct report_queue {
     std::size_t inflight = 0;
-    std::deque<report> waiting;
+    std::deque<report> results; ///< Including heartbeats. They go first, because new attempts wait for them.
+    std::deque<report> skips;
   };
 
-  static bool has_free_slot(const effect_type& type) {
-    return type.running.size() < type.handler->policy.concurrency;
+  /// Does not consider the rate limit.
+  [[nodiscard]] bool can_start_next(const effect_type& type) const {
+    if (type.waiting.empty() || type.running.size() >= type.handler->policy.concurrency)
+      return false;
+    const auto& next = type.waiting.front();
+    if (next.job.flags->is_claimed) // its host may have stopped, and must not hold up the attempts of others
+      return true;
+    auto queue = reports_.find(next.host);
+    return queue == reports_.end() || queue->second.results.size() < queued_results_max;
   }
 
   void advance(effect_type& type) {
-    while (!type.waiting.empty() && has_free_slot(type) && type.next_start <= clock().now())
+    while (can_start_next(type) && type.next_start <= clock().now())
       start_attempt(type, type.waiting.pop());
     if (type.waiting.empty() && type.running.empty())
       return;
     auto due = type.next_sweep;
     if (!type.running.empty())
       due = std::min(due, type.running.begin()->second.deadline);
-    if (!type.waiting.empty() && has_free_slot(type))
+    if (can_start_next(type))
       due = std::min(due, type.next_start);
     wake_at(type, due);
   }
@@ -367,11 +382,30 @@ private:
     if (auto& queue = reports_[host]; queue.inflight < inflight_reports_max) {
       ++queue.inflight;
       send_report(host, next, 1);
-    } else if (queue.waiting.size() < queued_reports_max) {
-      queue.waiting.push_back(std::move(next));
+    } else if (!next.content.is_skipped) {
+      queue.results.push_back(std::move(next));
+    } else if (queue.skips.size() < queued_skips_max) {
+      queue.skips.push_back(std::move(next));
     } else {
       drop_report(host, next);
     }
+  }
+
+  /// Hands the slot of a finished report to a queued one.
+  void send_next_report(const caf::actor_addr& host) {
+    auto& queue = reports_.at(host);
+    auto& queued = queue.results.empty() ? queue.skips : queue.results;
+    if (queued.empty()) {
+      if (--queue.inflight == 0)
+        reports_.erase(host);
+      return;
+    }
+    auto releases_attempts = queue.results.size() == queued_results_max;
+    send_report(host, queued.front(), 1);
+    queued.pop_front();
+    if (releases_attempts)
+      for (auto& [name, type] : types_)
+        advance(type);
   }
 
   /// Routes by key, because the actor may have another host by now.
@@ -385,12 +419,7 @@ private:
         drop_report(host, sent);
       else if (sent.on_response)
         sent.on_response(response);
-      if (auto& queue = reports_.at(host); !queue.waiting.empty()) {
-        send_report(host, queue.waiting.front(), 1);
-        queue.waiting.pop_front();
-      } else if (--queue.inflight == 0) {
-        reports_.erase(host);
-      }
+      send_next_report(host);
     };
     auto key_hash = hash_of(parse_name(sent.content.row)->actor);
     if (auto alive = caf::actor_cast<raft_actor>(node_))

@@ -39,6 +39,12 @@ public:
     own->second.items.push_back(std::move(item));
   }
 
+  /// Returns the item that `pop` would remove.
+  [[nodiscard]] const Item& front() const {
+    require_invariant(!empty(), "only a queue with items has a front");
+    return turns_.front()->second.items.front();
+  }
+
   Item pop() {
     require_invariant(!empty(), "only a queue with items is popped");
     auto turn = turns_.begin();

@@ -90,6 +90,8 @@ struct provider {
     for (auto& each : result.effects)
       each.second.start = [this](auto*, const bytes& payload, const effect_info& info, detail::effect_callback end) {
         attempts.push_back({must(decode<bill>(payload)).text, info, std::move(end)});
+        if (ends_at_once)
+          attempts.back().end(bytes{});
       };
     return result;
   }
@@ -102,6 +104,7 @@ struct provider {
   }
 
   std::vector<attempt> attempts;
+  bool ends_at_once = false;
 };
 
 const bytes paid = encode(std::string{"ok"});
@@ -310,6 +313,38 @@ CAF_TEST(one round of replication takes as many outcomes as it takes requests) {
   x.run_for(100ms);
   CAF_CHECK_GREATER_OR_EQUAL(payer::completions - before, request_window);
   x.network->lose(nullptr);
+}
+
+/// Emits more effects than the executor has memory for, and much faster than their outcomes can commit.
+static void check_flood_of_effects(std::uint32_t attempts) {
+  constexpr std::size_t actors = 100, effects_each = 100, rounds = 8;
+  billing x{{.attempts = attempts, .concurrency = 1000}};
+  x.ends_at_once = true;
+  next_action = [](context& here) {
+    for (std::size_t i = 0; i < effects_each; ++i)
+      here.emit(fax{});
+  };
+  x.network->set_faults({0, 0, 0, 1ms, 1ms}); // a commit must take time
+  auto next_name = 0;
+  for (std::size_t round = 0; round < rounds; ++round) {
+    std::vector<testing::pending_ptr<failure_or<done>>> calls;
+    while (calls.size() < actors)
+      if (auto name = std::to_string(++next_name); x.partition_of<payer>(name) == x.partition_of<payer>("ann"))
+        calls.push_back(x.call_async<payer>(name, act{}));
+    for (const auto& each : calls)
+      must(x.await(each));
+  }
+  x.wait_until_idle(5min);
+  CAF_CHECK_EQUAL(x.attempts.size(), rounds * actors * effects_each);
+  CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(effects that finish faster than their outcomes commit run only once) {
+  check_flood_of_effects(0);
+}
+
+CAF_TEST(such effects do not lose their only attempt) {
+  check_flood_of_effects(1);
 }
 
 CAF_TEST(the rejection of a superseded attempt is ignored) {
