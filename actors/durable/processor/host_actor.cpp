@@ -165,8 +165,11 @@ private:
     context.steady = [node, origin = detail::steady_now(clock) - steady] {
       return std::chrono::floor<millis>(detail::steady_now(node()->log_clock) - origin);
     };
-    context.random = [seed = seed_, started = clock.now(), counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
-      std::array words{seed, started.time, started.node, ++*counter};
+    // A test may restore a backup with the seed that has written it, and must then get new ids. The steady time ensures
+    // that. The log clock would too, but it follows the real date, and no seed would reproduce its run.
+    context.random = [seed = seed_, started = static_cast<std::uint64_t>(steady.count()),
+                      counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
+      std::array words{seed, started, ++*counter};
       return hash64(std::string_view{reinterpret_cast<const char*>(words.data()), sizeof words});
     };
     context.cache_bytes = [total = resources_->app->cache_bytes, counters = resources_->counters] {
@@ -378,9 +381,9 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
   for (auto& each : handler_app->effects)
     each.second.start = {};
   resources->handler_app = std::move(handler_app);
-  auto seed = setup.seed != 0 ? setup.seed : random_nonzero();
-  auto factory = [resources, seed](caf::actor_system& system, const worker_context& worker) {
-    return system.spawn<host_impl>(worker, resources, seed);
+  auto last_seed = std::make_shared<std::atomic<std::uint64_t>>(setup.seed != 0 ? setup.seed : random_nonzero());
+  auto factory = [resources, last_seed](caf::actor_system& system, const worker_context& worker) {
+    return system.spawn<host_impl>(worker, resources, ++*last_seed); // no two hosts may draw the same ids
   };
   auto started = spawn_on_leader(node, all_partitions, factory, host_name);
   return started ? failure_or<done>{done{}} : started.error();

@@ -31,6 +31,15 @@ CAF_TEST(transactions are strictly serializable under faults) {
                        {"splits", 5}}));
 }
 
+CAF_TEST(a seed reproduces its run at a later date) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    bank_stats first, second;
+    run_transactions(seed, first);
+    run_transactions(seed, second);
+    CAF_CHECK(first == second);
+  }
+}
+
 CAF_TEST(a backup has each transaction wholly or not at all) {
   CAF_CHECK(run_seeds(run_transaction_backup, 15, {{"committed transactions", 60}, {"intents in backups", 5}}));
 }
