@@ -33,6 +33,9 @@ void all_fields_round_trip(subject& log) {
   auto e = make_entry(1, 3);
   e.time = {123'456'789'012, 77};
   e.type = std::string(255, 'q');
+  e.origin = {.client = client_id{UINT64_MAX}, .sequence = UINT64_MAX, .fingerprint = UINT32_MAX};
+  e.key_hash = key_hash_max;
+  e.steady_time = steady_time_max;
   log.write(appending(1, {e}));
   log.before_and_after_reopen([&] { log.expect_entries(1, {e}); });
 }

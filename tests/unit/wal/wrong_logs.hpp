@@ -402,6 +402,27 @@ struct tells_every_write_as_a_run : passing_log {
   }
 };
 
+template <void (*Clear)(entry&)>
+struct loses_a_field : passing_log {
+  using passing_log::passing_log;
+
+  failure_or<done> write(std::span<const partition_write> writes) override {
+    return write_changed(writes, [](auto& x) { std::ranges::for_each(x.entries, Clear); });
+  }
+};
+
+inline void clear_fingerprint(entry& x) {
+  x.origin.fingerprint = 0;
+}
+
+inline void clear_key_hash(entry& x) {
+  x.key_hash = any_key;
+}
+
+inline void clear_steady_time(entry& x) {
+  x.steady_time = {};
+}
+
 struct syncs_each_part : passing_log {
   using passing_log::passing_log;
 
@@ -466,6 +487,9 @@ inline std::vector<wrong_log> wrong_logs() {
     {"values with similar names are mixed up", log_over_memory<mixes_up_values>},
     {"large payloads are shortened", log_over_memory<shortens_payloads>},
     {"tickets are lost", log_over_memory<loses_tickets>},
+    {"fingerprints are lost", log_over_memory<loses_a_field<clear_fingerprint>>},
+    {"key hashes are lost", log_over_memory<loses_a_field<clear_key_hash>>},
+    {"steady times are lost", log_over_memory<loses_a_field<clear_steady_time>>},
     {"one term is returned as two runs", log_over_memory<tells_every_write_as_a_run>},
     {"a sync for each partition", log_over_memory<syncs_each_part>},
   };
