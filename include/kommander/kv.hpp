@@ -176,6 +176,11 @@ public:
       return **at;
     }
 
+    /// Accesses the current event.
+    const event* operator->() const {
+      return at->get();
+    }
+
     /// Moves to the next event.
     iterator& operator++() {
       ++at;
