@@ -212,7 +212,10 @@ public:
   [[nodiscard]] std::shared_ptr<watched<Value>> watch(std::string_view name, const Read& read, std::size_t number = 0) {
     auto seen = std::make_shared<watched<Value>>();
     seen->handle = client(number).template watch<T>(name, read, [to = seen.get()](failure_or<Value> next) {
-      next ? to->values.push_back(std::move(next).value()) : void(to->error = next.error());
+      if (next)
+        to->values.push_back(std::move(next).value());
+      else
+        to->error = next.error();
     });
     return seen;
   }
