@@ -18,9 +18,12 @@ DURABLE = {"spread": "updates, 10,000 actors", "wide": "updates, 2,000,000 actor
            "hot": "updates, one actor", "transfers": "transfers, until credited", "reads": "reads",
            "single": "one update at a time", "single-transfer": "one transfer at a time",
            "slow": "handlers of 20 ms, 200 in flight", "spread-3": "updates, three partitions",
-           "transfers-3": "transfers between three partitions"}
+           "transfers-3": "transfers between three partitions", "smallbank": "SmallBank transactions",
+           "smallbank-3": "the same on three partitions", "inserts": "inserts with three indexes",
+           "pages": "index queries, 32 in flight"}
 # These are only in the table.
-MORE_DURABLE = ["spread-8", "transfers-8", "spread-64", "transfers-64", "single-read", "batched", "hop", "http"]
+MORE_DURABLE = ["smallbank-hot", "smallbank-hot-3", "spread-8", "transfers-8", "spread-64", "transfers-64", "single-read",
+                "batched", "hop", "http"]
 STORE = {"put-1": "one put at a time", "put-256": "put, 256 in flight", "get-64": "linearizable get, 64 in flight",
          "http-put-256": "put over HTTP, 256 connections", "far-16": "put, 20 ms round trip, 16 in flight",
          "far-256": "the same, 256 in flight", "partitions-1000": "put, 1,000 partitions, 256 in flight"}

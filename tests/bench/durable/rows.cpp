@@ -54,7 +54,9 @@ durable_row story_row(const char* name, row_function* measure, const char* scrip
           .actors = 1'000'000,
           .in_flight = measure == measure_indexed_pages ? std::size_t{32} : 256,
           .partitions = partitions,
-          .by_default = false};
+          // The compactions that the fill has deferred would otherwise count against the queries.
+          .warm_up_seconds = measure == measure_indexed_pages ? 45 : past_expiry_seconds,
+          .by_default = partitions == 1};
 }
 
 std::vector<durable_row> index_rows() {
@@ -68,12 +70,8 @@ std::vector<durable_row> index_rows() {
 
 std::vector<durable_row> transaction_rows() {
   auto row = [](const char* name, const char* script, double goal, std::uint32_t partitions) {
-    return durable_row{.name = name,
-                       .script = script,
-                       .goal = goal,
-                       .measure = measure_transactions,
-                       .partitions = partitions,
-                       .by_default = false};
+    return durable_row{
+      .name = name, .script = script, .goal = goal, .measure = measure_transactions, .partitions = partitions};
   };
   return {row("smallbank", sql::smallbank, 1.5, 1), row("smallbank-3", sql::smallbank, 0.7, 3),
           row("smallbank-hot", sql::skewed_smallbank, 1.5, 1), row("smallbank-hot-3", sql::skewed_smallbank, 0.7, 3)};
@@ -100,12 +98,12 @@ std::vector<durable_row> account_rows() {
     {.name = "hop", .measure = measure_hops, .actors = 3, .in_flight = 1, .partitions = 4, .warm_up_seconds = 1},
     {.name = "slow", .script = sql::slow_update, .load = slow_deposits, .actors = 200, .in_flight = 200},
     {.name = "hot", .script = sql::update, .actors = 1},
-    {.name = "batched", .script = sql::update_64, .requests_per_statement = 64, .by_default = false},
-    {.name = "spread-8", .script = sql::update, .partitions = 8, .by_default = false},
-    {.name = "transfers-8", .script = sql::transfer, .load = transfers, .partitions = 8, .by_default = false},
-    {.name = "spread-64", .script = sql::update, .partitions = 64, .by_default = false},
-    {.name = "transfers-64", .script = sql::transfer, .load = transfers, .partitions = 64, .by_default = false},
-    {.name = "http", .measure = measure_http, .by_default = false},
+    {.name = "batched", .script = sql::update_64, .requests_per_statement = 64},
+    {.name = "spread-8", .script = sql::update, .partitions = 8},
+    {.name = "transfers-8", .script = sql::transfer, .load = transfers, .partitions = 8},
+    {.name = "spread-64", .script = sql::update, .partitions = 64},
+    {.name = "transfers-64", .script = sql::transfer, .load = transfers, .partitions = 64},
+    {.name = "http", .measure = measure_http},
     {.name = "split",
      .measure = measure_split,
      .load = mixed,
