@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 foreach(part "" _MAJOR _MINOR _PATCH _TWEAK) # otherwise a parent project without a version gets ours
   set(CMAKE_PROJECT_VERSION${part} "")
 endforeach()
-project(kommander VERSION 0.10.0 LANGUAGES CXX
+project(kommander VERSION 0.11.0 LANGUAGES CXX
         DESCRIPTION "A replicated, partitioned log for applications on the C++ Actor Framework")
 
 # See include/reference/installing.md.

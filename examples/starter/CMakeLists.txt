@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(billing LANGUAGES CXX)
 
-find_package(kommander 0.10 REQUIRED)
+find_package(kommander 0.11 REQUIRED)
 find_package(CURL REQUIRED)
 
 add_executable(billing main.cpp)
