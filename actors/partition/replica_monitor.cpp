@@ -45,9 +45,8 @@ void replica_monitor::snapshot_sent(raft_id peer, log_index index, std::uint64_t
 
 void replica_monitor::on_snapshot_aborted(raft_id peer) {
   if (!peers_[peer].has_transfer_problem)
-    record_problem(peer,
-                   "its last snapshot has ended early: the peer has restarted, or the export, the link or the import "
-                   "has not advanced for snapshot_step_timeout");
+    record_problem(peer, "its last snapshot ended early: the peer restarted, or the export, the link or the import "
+                         "did not advance for snapshot_step_timeout");
 }
 
 const std::vector<tail_requirement>& replica_monitor::needs(const raft_core& core, const snapshot_export& exports,

@@ -174,9 +174,10 @@ private:
   void describe_losses(const open_backup& backup, backup_report& report) {
     auto& warnings = report.warnings;
     if (!missing_.empty())
-      warnings.push_back(fmt::format("This has the data of {}, but not of {}. If any other node still has its disk, "
-                                     "even one that has joined later, start it, add it to --node, and salvage again",
-                                     join_names(present_), join_names(missing_)));
+      warnings.push_back(
+        fmt::format("This backup has the data of {}, but not of {}. If another node still has its disk, "
+                    "even one that has joined later, start it, add it to --node, and salvage again",
+                    join_names(present_), join_names(missing_)));
     auto map = backup.writer.map();
     for (const auto& [id, partition] : found_)
       if (id && map.find(id) == nullptr && !map.was_removed(id))
