@@ -36,6 +36,7 @@ struct invoice {
   phase state = phase::open;
   std::string receipt;
   kommander::promise<std::string> payment; // the response to the current `pay`
+  std::int32_t charges = 0;                // including the declined ones
 
   auto on(const pay& request, kommander::context& here) {
     if (request.cents < 1)
@@ -43,7 +44,10 @@ struct invoice {
     if (state != phase::open && state != phase::declined)
       throw kommander::rejection{"the invoice already has a payment"};
     state = phase::charging;
-    here.emit(charge{request.card, request.cents}); // runs only after the new state is committed
+    ++charges;
+    // The default id is random. With this one, the provider also recognizes a payment that is repeated after a restore.
+    kommander::idempotency_key id{"invoice-" + here.name() + "-" + std::to_string(charges)};
+    here.emit(charge{request.card, request.cents}, id); // runs only after the new state is committed
     payment = here.make_promise<std::string>();
     return payment;
   }
@@ -66,7 +70,7 @@ struct invoice {
     return receipt;
   }
 };
-KOMMANDER_FIELDS(invoice, state, receipt, payment)
+KOMMANDER_FIELDS(invoice, state, receipt, payment, charges)
 KOMMANDER_DURABLE(invoice, pay, get_receipt)
 
 /// Returns the options that the program and its tests share. A charge is retried until the provider accepts or declines it.

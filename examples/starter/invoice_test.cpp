@@ -38,7 +38,7 @@ void a_payment_survives_a_crash_of_the_leader() {
 
   require(*nodes.await(payment, 2min) == "receipt-1", "another node finishes the payment");
   for (const auto& attempt : provider.attempts())
-    require(attempt.info.id == provider.attempts().front().info.id, "the provider can deduplicate the attempts");
+    require(attempt.info.id == "invoice-1-1", "the provider can deduplicate the attempts");
 }
 
 } // namespace

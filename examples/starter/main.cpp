@@ -25,7 +25,8 @@ std::string url_encoded(const std::string& text) {
 
 /// Runs on a thread pool, so it may block. Every attempt has the same `call.id`, by which the provider must deduplicate.
 std::string charge_card(const std::string& url, const billing::charge& charge, const kommander::effect_info& call) {
-  auto form = "id=" + call.id + "&card=" + url_encoded(charge.card) + "&cents=" + std::to_string(charge.cents);
+  auto form =
+    "id=" + url_encoded(call.id) + "&card=" + url_encoded(charge.card) + "&cents=" + std::to_string(charge.cents);
   std::string body;
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> http{curl_easy_init(), curl_easy_cleanup};
   curl_easy_setopt(http.get(), CURLOPT_URL, url.c_str());
