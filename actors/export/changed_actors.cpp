@@ -23,6 +23,8 @@ std::optional<std::vector<changed_actor>> changed_actors(std::string_view entry_
       if (kind_of(change.name) != row_kind::record)
         continue;
       auto record = decode<actor_record>(change.value.value_or(bytes{}));
+      if (record && !record->state && record->destroyed_at == 0) // it has never existed, and only stores a response
+        continue;
       add(change.name, record && record->state);
     }
   }

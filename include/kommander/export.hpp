@@ -85,7 +85,7 @@ failure_or<backup_report> export_actors(const export_request& request, export_si
 struct changed_actor {
   std::string type;       ///< The type's name in `KOMMANDER_FIELDS`.
   std::string name;       ///< The actor's name.
-  bool has_state = false; ///< False if the entry destroys the actor, or stores a response for one that does not exist.
+  bool has_state = false; ///< False if the entry destroys the actor, or changes what remains of it afterwards.
 };
 
 /// Returns the actors that a committed entry of durable actors changes, given the entry's type and payload. Unset for any

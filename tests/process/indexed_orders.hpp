@@ -32,6 +32,8 @@ struct order_of {
   std::string coupon;
 
   void on(const update& next) {
+    if (next.coupon == "expired")
+      throw kommander::rejection{"the coupon has expired"};
     *this = {next.phase, next.since, next.coupon};
   }
 

@@ -200,9 +200,12 @@ CAF_TEST(the log names the actors that each entry changes) {
   send<unindexed_order>("kept", update{});
   send<unindexed_order>("lost", update{});
   send<unindexed_order>("lost", cancel_order{});
+  auto absent = actors->actor<unindexed_order>("absent", kommander::idempotency_key{"first"});
+  CAF_CHECK(!kommander::call(absent, update{.coupon = "expired"})); // stores only the rejection
   auto entries = output_of(
     "for p in $(kommanderctl partition list --json | jq '.partitions[].partition'); do kommanderctl log show $p; done");
   CAF_CHECK(entries.find(" order/kept\n") != std::string::npos);
+  CAF_CHECK(entries.find("order/absent") == std::string::npos);
   CAF_CHECK(entries.find(" order/lost\n") < entries.find(" order/lost (no state)\n"));
   CAF_CHECK(entries.find(" order/lost (no state)\n") != std::string::npos);
 }
