@@ -73,7 +73,8 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
     return "it belongs to cluster " + format_cluster_id(peer.cluster) + ", not to cluster "
            + format_cluster_id(own_identity_.cluster)
            + ": check the addresses in the settings of both nodes. A data directory may also already belong to "
-             "another cluster, if its node was once started without --initial-members";
+             "another cluster, if it is from before a restore, or if its node was once started without "
+             "--initial-members";
   // Its connection would outlast the bootstrap. An initial member prevents the bootstrap instead, with a finding.
   auto is_peer = [&](const node_info& member) { return is_same_node(member.id, peer.node); };
   if (is_restored_ && own_identity_.cluster == 0 && peer.cluster != 0

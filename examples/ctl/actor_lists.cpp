@@ -252,7 +252,7 @@ void show_actor_indexes(const options& opts) {
              {"", "unique"},
              {"", "duplicates"}}};
   for (const auto& index : read_indexes(api, opts.actors.type)) {
-    auto fields = index.fields.empty() ? "(no leader declares it)" : join(index.fields, ", ");
+    auto fields = index.fields.empty() ? "(unknown to the leaders' release)" : join(index.fields, ", ");
     if (index.is_unique)
       fields += index.duplicates == 0 ? " (unique)" : fmt::format(" (unique, but {} duplicates)", index.duplicates);
     auto backfill = index.is_ready() ? value{true}.displayed_as("complete")

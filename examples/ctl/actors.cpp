@@ -324,7 +324,7 @@ void resume_cluster(const options& opts) {
       {one_line(type.at("type")), count("outbox"), count("effects"), count("due_timers"), count("timers")});
   }
   if (!opts.json) {
-    screen{}.write("The cluster has the backup of " + format_time(backup_time.get<std::uint64_t>())
+    screen{}.write("The cluster has the backup of " + format_precise_time(backup_time.get<std::uint64_t>())
                    + ", with this open work:");
     screen{}.write(due);
   }

@@ -67,7 +67,8 @@ failure_or<index_catalog> parse_indexes(const detail::metadata_value& stored) {
 
 failure conflict_with(const detail::metadata_value& stored, const std::string& reason) {
   return {status::schema_conflict,
-          reason + ". For --replace-schema, the cluster's schema has version " + std::to_string(stored.version)};
+          reason + ". The cluster's schema has version " + std::to_string(stored.version)
+            + "; --replace-schema with that number skips all checks, and can misread stored data"};
 }
 
 /// Overwrites in place: a torn copy fails its checksum, and no copy is safer than an outdated one.
