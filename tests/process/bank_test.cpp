@@ -337,7 +337,8 @@ CAF_TEST(SIGTERM waits for an effect that outlasts the stop timeout and commits 
     CAF_CHECK(contains(servers.output_of(0), "to slow mail: 1 cents"));
     servers.start(0);
     load.insist("slow mail", get_funds{});
-    CAF_CHECK_EQUAL(call(load.bank.inspector(), count_actors{}).value().types.at(0).effects, 0U);
+    auto counts = call(load.bank.inspector(), count_actors{}).value();
+    CAF_CHECK_EQUAL(counts.types.at(0).effects, 0U);
   });
 }
 
