@@ -86,7 +86,8 @@ void activation_cache::deactivate(activation& actor) {
                     "an idle actor holds no queue capacity");
   context_.counters->adjust_gauges(actor.id->type, {.active = -1});
   if (!actor.cached || !actor.cached->stored_bytes) {
-    actors_.erase(actors_.find(*actor.id));
+    actor.state = phase::idle{};
+    removed_.push_back(actors_.extract(*actor.id));
     return;
   }
   auto size = memory_of(actor);
@@ -113,6 +114,7 @@ void activation_cache::unreserve(activation& actor) {
 }
 
 void activation_cache::trim() {
+  removed_.clear();
   limit_ = context_.cache_bytes();
   for (; !idle_.empty() && idle_bytes_ + reserved_bytes_ > limit_; idle_.pop_front()) {
     idle_bytes_ -= std::get<phase::idle>(idle_.front()->state).size;

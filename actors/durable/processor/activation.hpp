@@ -164,7 +164,7 @@ public:
   /// Returns the actor, which is no longer idle.
   activation& activate(const durable_id& id);
 
-  /// Makes a blocked actor without work idle, or removes it.
+  /// Makes a blocked actor without work idle, or removes it. Either way, references to it stay valid until `trim`.
   void deactivate(activation& actor);
 
   /// Charges the record of an actor that waits for a run to the cache, or drops it if it does not fit.
@@ -185,10 +185,13 @@ private:
     std::size_t operator()(const durable_id& id) const;
   };
 
+  using actor_map = std::unordered_map<durable_id, activation, id_hash>;
+
   const host_context& context_;
   std::vector<type_queues> types_;
-  std::unordered_map<durable_id, activation, id_hash> actors_;
-  std::list<activation*> idle_; ///< Least recently used first.
+  actor_map actors_;
+  std::vector<actor_map::node_type> removed_; ///< Since the last `trim`. Callers up the stack may still look at them.
+  std::list<activation*> idle_;               ///< Least recently used first.
   std::size_t idle_bytes_ = 0;
   std::size_t reserved_bytes_ = 0;
   std::size_t limit_ = context_.cache_bytes(); ///< As of the last `trim`.

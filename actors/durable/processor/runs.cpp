@@ -96,7 +96,7 @@ std::optional<run_class> processor::next_class(const activation& actor) {
   return run_class::transaction;
 }
 
-/// Moves an actor to the phase that its work calls for. It may no longer exist afterwards.
+/// Moves an actor to the phase that its work calls for. It may be idle afterwards.
 void processor::schedule(activation& actor) {
   require_invariant(!actor.is<phase::idle>(), "only an active actor is scheduled");
   if (actor.is<phase::running>())
