@@ -346,7 +346,7 @@ CAF_TEST(clients with the same seed do not take the requests of each other for r
   auto bank = start();
   for (std::int64_t round = 1; round <= 2; ++round) {
     durable_client client{bank.node(), 30s, 7};
-    CAF_CHECK_EQUAL(call(client.actor<account>("ann"), deposit{1}).value(), round);
+    CAF_CHECK(call(client.actor<account>("ann"), deposit{1}).value() == round);
   }
 }
 

@@ -169,7 +169,7 @@ CAF_TEST(a leader that has not heard of the index maintains it and continues its
       finish(each);
   }
   CAF_CHECK_EQUAL(find(), unfinished);
-  CAF_CHECK_NOT_EQUAL(read_index_state(rows, {}, {}).backfills.begin()->second, "");
+  CAF_CHECK(read_index_state(rows, {}, {}).backfills.begin()->second != "");
   fail_over_to_outdated_node();
   run(batch_of({"tally", "t0"}, add{1}));
   CAF_CHECK(find().ends_with(" t0 ") && rows.count(row_kind::index_entry) == 600);
@@ -239,7 +239,7 @@ CAF_TEST(a limited query fails rather than skip entries without end) {
     add_entry("other/" + std::to_string(i));
   add_entry("own/1");
   const index_query request{.type = "tally", .index = "by_sum", .digest = index.digest, .actors = {"tally/own/*"}};
-  CAF_CHECK_EQUAL(serve_index_query(request, {}, rows).value().count, 1U);
+  CAF_CHECK(serve_index_query(request, {}, rows).value().count == 1U);
   add_entry("other/last");
   CAF_CHECK(serve_index_query(request, {}, rows).error().code == status::invalid_argument);
 }

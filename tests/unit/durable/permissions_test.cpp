@@ -292,8 +292,8 @@ CAF_TEST(a query must be offered and finds only the actors of its credential) {
   CAF_CHECK_EQUAL(reader.find(by_sum(1), peek{}).get().value().actors.size(), 5U);
   CAF_CHECK(is_denied(reader.find(by_secret_sum(1)).get(), "does not offer it"));
   CAF_CHECK(is_denied(reader.find(by_sum(1), audit_sum{}).get(), "does not offer it"));
-  CAF_CHECK_EQUAL(client_of("support").count(by_secret_sum()).get().value(), 5U);
-  CAF_CHECK_EQUAL(eu.count(by_sum(1)).get().value(), 3U);
+  CAF_CHECK(client_of("support").count(by_secret_sum()).get().value() == 5U);
+  CAF_CHECK(eu.count(by_sum(1)).get().value() == 3U);
   auto page = eu.find(by_sum(1), {.limit = 2, .reverse = true}).get().value();
   CAF_CHECK((page.names == std::vector<std::string>{"eu/bo", "eu/al"}));
   page = eu.find(by_sum(1), {.limit = 1, .reverse = true, .after = page.next.value()}).get().value();
@@ -351,7 +351,7 @@ CAF_TEST(a writer awaits a workflow and only an unlimited inspector learns its n
   for (const auto& inspector : {writer.inspector(), limited.inspector(), monitor})
     CAF_CHECK(counts_for(inspector).promises == 1 && !counts_for(inspector).oldest_promise);
   CAF_CHECK(call(writer.actor<vault>("ann"), add{}).ok());
-  CAF_CHECK_EQUAL(result.get().value(), 2);
+  CAF_CHECK(result.get().value() == 2);
 }
 
 CAF_TEST(the inspector of an HTTP request hides why a type is suspended as findings do) {

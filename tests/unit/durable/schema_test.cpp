@@ -295,9 +295,9 @@ CAF_TEST(a stored zero stays zero when the default changes) {
   promotion = 500;
   for (auto node : {1U, 2U}) {
     nodes.move_leader(nodes.partition_of<card>("ann"), node);
-    CAF_CHECK_EQUAL(nodes.call<card>("ann", bonus{0}).value().cents, 0);
+    CAF_CHECK(nodes.call<card>("ann", bonus{0}).value().cents == 0);
   }
-  CAF_CHECK_EQUAL(durable::json_of_shape(shape_of<bonus>, detail::encode_trimmed(bonus{0})).value(), R"({"cents":0})");
+  CAF_CHECK(durable::json_of_shape(shape_of<bonus>, detail::encode_trimmed(bonus{0})).value() == R"({"cents":0})");
   promotion = 0;
 }
 
@@ -336,7 +336,7 @@ CAF_TEST(an unlisted number fails in a request and in the key of a table) {
   lead(2);
   CAF_CHECK(nodes.call<newer>("ann", box<extended>{extended::blue}).error().code == status::unknown_fields);
   CAF_CHECK(nodes.call<older>("ann", crate{2}).error().code == status::handler_failed);
-  CAF_CHECK_EQUAL(nodes.call<older>("ann", crate{1}).value(), 0U);
+  CAF_CHECK(nodes.call<older>("ann", crate{1}).value() == 0U);
   lead(1);
   CAF_CHECK(nodes.call<newer>("ann", box<extended>{extended::blue}).ok());
   lead(2);
