@@ -125,17 +125,21 @@ std::vector<proposal> client::proposals_of(std::uint64_t partition) {
   return ask<ledger>(load_, get_ledger{}, "asking for the ledger").at(partition);
 }
 
-/// Waits until each running node has applied all entries up to `ends`.
+/// Waits until each running node has applied all entries up to `ends`. A node fails only if it stops advancing, because
+/// a fast machine builds a backlog of hundreds of megabytes, and a busy disk can take long to write it.
 void client::await_applied(const marks& ends) {
   for (auto i : servers_.running()) {
-    auto complete = [&] {
+    auto count_missing = [&] {
+      std::uint64_t missing = 0;
       for (const auto& x : status(i).partitions)
         if (auto end = ends.find(x.partition.value()); end != ends.end() && x.applied.value() < end->second)
-          return false;
-      return true;
+          missing += end->second - x.applied.value();
+      return missing;
     };
-    if (!eventually(complete))
-      throw test_failure{cluster::name_of(i) + " does not apply everything\n" + servers_.describe()};
+    for (auto missing = count_missing(); missing > 0; missing = count_missing())
+      if (!eventually([&] { return count_missing() < missing; }))
+        throw test_failure{cluster::name_of(i) + " has stopped applying, with " + std::to_string(missing)
+                           + " entries left\n" + servers_.describe()};
   }
 }
 
