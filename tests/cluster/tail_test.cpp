@@ -194,7 +194,7 @@ CAF_TEST(the leader names the side that rejects a snapshot) {
   };
   x.watches[leader - 1]->mute_export = true;
   x.network->heal();
-  says("has not advanced for snapshot_step_timeout");
+  says("did not advance for snapshot_step_timeout");
   CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 1s);
   x.watches[leader - 1]->mute_export = false;
   x.watches[victim - 1]->reject_import = true;
