@@ -13,43 +13,68 @@
 
 namespace kommander::net {
 
-/// Raft retransmits every lost message, so a false positive only causes a delay.
+/// Compares a message only with the latest large one of its partition. After a rejection, the leader sends its whole
+/// pipeline again. Dropping a part of that would leave a gap, and cause the next rejection.
+///
+/// Raft retransmits every lost message, so dropping a repeated probe only causes a delay.
 class retransmit_filter {
 public:
   /// Records a message that is about to be queued. Returns false if it duplicates one in flight.
   bool admit(const raft_message& message, std::size_t weight) {
-    auto key = key_of(message, weight);
-    return !key || end_offsets_.try_emplace(*key, UINT64_MAX).second;
+    auto position = position_of(message, weight);
+    if (!position)
+      return true;
+    if (find(message, *position) != nullptr)
+      return false;
+    latest_[stream_of(message)] = {.position = *position};
+    return true;
   }
 
   /// Records that the message was sent. It has arrived once the peer has acknowledged `end` bytes.
   void on_sent(const raft_message& message, std::size_t weight, std::uint64_t end) {
-    if (auto key = key_of(message, weight))
-      end_offsets_[*key] = end;
+    auto position = position_of(message, weight);
+    if (auto* latest = position ? find(message, *position) : nullptr)
+      latest->end_offset = end;
   }
 
   /// Forgets messages that had arrived by the previous tick. The delay allows time for their responses.
   void tick(std::uint64_t acknowledged) {
-    std::erase_if(end_offsets_, [before = std::exchange(acked_bytes_, acknowledged)](const auto& each) {
-      return each.second <= before;
-    });
+    auto acked_before = std::exchange(acked_bytes_, acknowledged);
+    std::erase_if(latest_, [=](const auto& each) { return each.second.end_offset <= acked_before; });
   }
 
 private:
-  /// Partition, term, snapshot session (0 for entries) and position.
-  using key_type = std::tuple<partition_id, raft_term, std::uint64_t, std::uint64_t>;
+  /// Partition and kind of message. A peer can receive entries and a snapshot at the same time.
+  using stream = std::pair<partition_id, std::size_t>;
 
-  static std::optional<key_type> key_of(const raft_message& message, std::size_t weight) {
+  /// Term, snapshot session (0 for entries), and index or offset.
+  using position_type = std::tuple<raft_term, std::uint64_t, std::uint64_t>;
+
+  struct large_message {
+    position_type position;
+    std::uint64_t end_offset = UINT64_MAX; ///< Unknown while it is queued.
+  };
+
+  static stream stream_of(const raft_message& message) {
+    return {message.partition, message.body.index()};
+  }
+
+  static std::optional<position_type> position_of(const raft_message& message, std::size_t weight) {
     if (weight < send_window::step_bytes)
       return std::nullopt;
     if (const auto* append = std::get_if<append_request>(&message.body))
-      return key_type{message.partition, message.term, 0, append->previous.index.value()};
+      return position_type{message.term, 0, append->previous.index.value()};
     if (const auto* chunk = std::get_if<snapshot_chunk>(&message.body))
-      return key_type{message.partition, message.term, chunk->session, chunk->offset};
+      return position_type{message.term, chunk->session, chunk->offset};
     return std::nullopt;
   }
 
-  std::map<key_type, std::uint64_t> end_offsets_;
+  large_message* find(const raft_message& message, const position_type& position) {
+    auto found = latest_.find(stream_of(message));
+    return found != latest_.end() && found->second.position == position ? &found->second : nullptr;
+  }
+
+  std::map<stream, large_message> latest_;
   std::uint64_t acked_bytes_ = 0;
 };
 

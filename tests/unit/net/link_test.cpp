@@ -194,6 +194,19 @@ CAF_TEST(a large message is not retransmitted until it has arrived) {
   }
 }
 
+CAF_TEST(a pipeline of large appends that the follower has rejected is sent again without a gap) {
+  send_queue box{{}};
+  auto send_from = [&](std::uint64_t first, std::uint64_t last) {
+    for (auto index = first; index <= last; ++index)
+      box.push(make_append(index, std::string(20'000, 'x')));
+    return numbers_in(box.next(true, true));
+  };
+  CAF_CHECK(send_from(1, 4) == (list{1, 2, 3, 4}));
+  CAF_CHECK(send_from(2, 2) == (list{2})); // the probe
+  CAF_CHECK(send_from(2, 2).empty());      // its retransmission
+  CAF_CHECK(send_from(3, 6) == (list{3, 4, 5, 6}));
+}
+
 CAF_TEST(a message larger than all its frames may be is dropped and counted) {
   send_queue_limits limits;
   limits.message_bytes_max = 1000;
