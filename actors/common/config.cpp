@@ -211,8 +211,8 @@ constexpr setting_info storage[] = {
    {0, 1000},
    "How long a group commit waits for more partitions, if syncs are expensive. Must be below `disk_stall_timeout`."},
   {MEMBER(wal_queue_entries_max), positive,
-   "Maximum entries queued for the disk per partition. A follower then rejects entries until the queue is half "
-   "empty."},
+   "Maximum entries queued for the disk per partition. A leader sends a peer no more than this without an "
+   "acknowledgement."},
   {MEMBER(wal_queue_bytes_max), positive, "Maximum bytes queued for the disk per partition."},
   {MEMBER(wal_node_queue_entries_max), positive,
    "Maximum entries queued for the disk per node. Above it, only partitions without pending writes accept entries."},

@@ -9,7 +9,9 @@ bool progress::may_send() const noexcept {
     return false;
   if (mode_ == replication_mode::probe)
     return !probe_sent_;
-  return inflight_.size() < inflight_messages_max_ && inflight_bytes_ < inflight_bytes_max_;
+  if (distance(match_index_ + 1, next_index_) >= limits_.entries_max)
+    return false;
+  return inflight_.size() < limits_.messages_max && inflight_bytes_ < limits_.bytes_max;
 }
 
 void progress::sent(log_index last, std::size_t bytes) {

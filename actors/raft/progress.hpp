@@ -19,13 +19,18 @@ enum class replication_mode : std::uint8_t {
 /// A peer that misses more heartbeat rounds than this is considered unreachable.
 inline constexpr std::uint64_t missed_heartbeats_max = 3;
 
+/// How much a leader may have sent to a peer without an acknowledgement. The last append may exceed the limits.
+struct inflight_limits {
+  std::size_t messages_max = 0;
+  std::size_t bytes_max = 0;
+  /// The capacity of the peer's write queue. It would reject more, and then get nothing until the next heartbeat.
+  std::size_t entries_max = 0;
+};
+
 /// Replication progress of one peer. Invariant: `match < next`. Entries up to `match` are durable on the peer.
 class progress {
 public:
-  progress(log_index next, std::size_t messages_max, std::size_t bytes_max)
-    : next_index_{next},
-      inflight_messages_max_{messages_max},
-      inflight_bytes_max_{bytes_max} {}
+  progress(log_index next, const inflight_limits& limits) : next_index_{next}, limits_{limits} {}
 
   [[nodiscard]] log_index match() const noexcept {
     return match_index_;
@@ -127,8 +132,7 @@ private:
   std::size_t probe_bytes_ = 0;
   ring_queue<inflight_append> inflight_;
   std::size_t inflight_bytes_ = 0;
-  std::size_t inflight_messages_max_;
-  std::size_t inflight_bytes_max_;
+  inflight_limits limits_;
 };
 
 /// Ordered, so that simulator runs are reproducible.

@@ -190,9 +190,12 @@ void raft_core::update_peers(leader& self, log_index next) {
     if (is_removed(id))
       send_heartbeat(self, id, peer); // tells the removed peer that its removal is committed
   std::erase_if(self.peers, [&](const auto& peer) { return is_removed(peer.first); });
+  inflight_limits limits{.messages_max = options_.inflight_messages_max,
+                         .bytes_max = options_.inflight_bytes_max,
+                         .entries_max = options_.wal_queue_entries_max};
   for (auto id : members) {
     if (id != options_.self)
-      self.peers.try_emplace(id, next, options_.inflight_messages_max, options_.inflight_bytes_max);
+      self.peers.try_emplace(id, next, limits);
   }
 }
 

@@ -1,7 +1,8 @@
-# A follower with a slow disk accepts entries up to its limit, and rejects the rest. Its leader sends only heartbeats
-# until a reply reports free space. It then continues after the follower's last durable entry.
+# A follower with a slow disk and a smaller queue than its leader accepts entries up to its limit, and rejects the rest.
+# Its leader sends only heartbeats until a reply reports free space. It then continues after the last durable entry.
 
-> silently nodes 1 2 3 wal_queue=2
+> silently nodes 1 3 voters=1,2,3
+> silently nodes 2 voters=1,2,3 wal_queue=2
 > silently time_out 1
 > silently run 200
 > hold writes 2

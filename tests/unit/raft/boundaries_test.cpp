@@ -93,7 +93,7 @@ CAF_TEST(an index within a proposal splits it) {
 }
 
 CAF_TEST(after a snapshot a peer is probed behind it and its match index stays) {
-  progress peer{log_index{10}, 3, 1000};
+  progress peer{log_index{10}, {.messages_max = 3, .bytes_max = 1000, .entries_max = 100}};
   peer.accepted(log_index{2});
   peer.needs_snapshot();
   peer.installed(log_index{20});

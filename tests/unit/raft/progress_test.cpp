@@ -9,9 +9,10 @@ namespace {
 
 constexpr std::size_t messages_max = 3;
 constexpr std::size_t bytes_max = 1000;
+constexpr std::size_t entries_max = 100;
 
 struct fixture {
-  progress peer{log_index{10}, messages_max, bytes_max};
+  progress peer{log_index{10}, {messages_max, bytes_max, entries_max}};
 
   /// Brings the peer into replicate mode with `match` confirmed.
   void confirm(std::uint64_t match) {
