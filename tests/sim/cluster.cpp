@@ -259,6 +259,8 @@ void sim_cluster::heal() {
   healed_ = true;
   if (settings_.rosters)
     return choose_survivors();
+  for (auto& node : nodes_)
+    node->drop_waiting_changes(); // a late one could make a majority depend on a node that does not survive
   // Nodes detect damage at once only if members change. Otherwise, a leader may be unable to read an entry.
   auto is_reliable = [&](std::uint64_t x) { return settings_.membership > 0 || !losses_.is_damaged(raft_id{x}); };
   auto reliable = settings_.nodes - (settings_.membership > 0 ? 0 : losses_.damaged_count());

@@ -161,6 +161,10 @@ void sim_node::request(arriving_request x) {
     requests_.push_back(x);
 }
 
+void sim_node::drop_waiting_changes() {
+  std::erase_if(requests_, [](const arriving_request& x) { return x.kind == request_kind::change; });
+}
+
 void sim_node::turn(std::uint64_t tick) {
   tick_ = tick;
   try {

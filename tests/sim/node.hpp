@@ -67,6 +67,9 @@ public:
   void deliver(raft_message message);
   void request(arriving_request x);
 
+  /// Drops the requests for other members that this node has not taken yet, for example because it is paused.
+  void drop_waiting_changes();
+
   // -- the failure detector -------------------------------------------------------------------------------------------
 
   void trust_all() {
