@@ -28,7 +28,10 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
       remote_gateway_ = nullptr;
       if (phase_ == phase::up)
         delayed_send(this, reconnect_grace, reconnect_overdue{counters_.connects});
+      // Nodes that reject each other also interrupt each other's handshakes, which must not end the finding.
+      auto rejection = phase_ == phase::greeting ? counters_.rejection : std::string{};
       mark_down("the connection was lost");
+      counters_.rejection = std::move(rejection);
     }
   });
   cafx::enqueue(settings_.gateway, ctrl(), caf::make_message(attach_link{settings_.peer.id}), context());

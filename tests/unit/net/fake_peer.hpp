@@ -71,6 +71,18 @@ public:
     socket_->send(writer_.message(gateway_, writer_.content(caf::make_message(x))));
   }
 
+  void reject(const frame& hello, std::string reason) {
+    transport_context node;
+    node.self = info();
+    node.cluster_id = "other";
+    auto response = net::rejection_for(hello, node, std::move(reason));
+    socket_->send(writer_.message(gateway_, writer_.content(caf::make_message(response))));
+  }
+
+  void close() {
+    socket_.reset();
+  }
+
   /// Sends `message` in the frame after the welcome, in twelve parts with a pause after each.
   void trickle(const frame& hello, const raft_message& message, std::chrono::milliseconds pause) {
     frame x{.cluster = hello.cluster,

@@ -1,6 +1,8 @@
 /// Peers that accept connections, but do not behave correctly.
 #define CAF_SUITE net_stalled_peer
 
+#include <optional>
+
 #include "net/link/send_window.hpp"
 #include "tests/support/skip.hpp"
 #include "tests/support/this_process.hpp"
@@ -155,3 +157,22 @@ CAF_TEST(shutdown does not wait for a peer that does not read) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+// Two nodes that reject each other both dial, and each closes the connection on which the other awaits its response.
+CAF_TEST(a rejection is reported until the peer is unreachable even if a handshake is interrupted) {
+  test_node one{node_1};
+  network_config config;
+  caf::actor_system system{config};
+  std::optional<fake_peer> peer{std::in_place, system, node_3};
+  one.open_link(peer->info());
+  peer->accept();
+  peer->reject(peer->read_frame(), "it belongs to another cluster");
+  peer->accept();
+  CAF_REQUIRE(peer->read_frame().kind == net::frame_kind::hello);
+  peer->close();
+  peer->accept();
+  CAF_REQUIRE(peer->read_frame().kind == net::frame_kind::hello);
+  CAF_CHECK(one.status(node_3).rejection.ends_with("it belongs to another cluster"));
+  peer.reset();
+  CAF_CHECK(one.await(node_3, [](const link_status& x) { return x.rejection.empty(); }));
+}
