@@ -43,8 +43,8 @@ check_seeds() {
 
 check_soak() {
   sh tests/run.sh --release soak soak_durable || return
-  KOMMANDER_SOAK_SECONDS=3600 KOMMANDER_SOAK_FILES=/usr build/release/tests/process/soak/test-soak -n -s soak || return
-  KOMMANDER_SOAK_SECONDS=3600 build/release/tests/process/soak/test-soak_durable -n -s soak_durable
+  KOMMANDER_SOAK_SECONDS=3600 KOMMANDER_SOAK_FILES=/usr build/release/tests/process/soak/test-soak -n -v 4 -s soak || return
+  KOMMANDER_SOAK_SECONDS=3600 build/release/tests/process/soak/test-soak_durable -n -v 4 -s soak_durable
 }
 
 check_upgrade() {

@@ -57,6 +57,11 @@ public:
                        snapshots_.load(), aliases_.load());
   }
 
+  [[nodiscard]] std::string last_error() {
+    std::lock_guard guard{mutex_};
+    return last_error_;
+  }
+
   /// Ends the load. Returns a description of each violation.
   std::string verdict() {
     threads_.clear();
@@ -110,7 +115,12 @@ private:
   bool buy(const std::string& name, const place& request) {
     auto handle = actors_.actor<purchase>(name, idempotency_key{"place"});
     auto result = call(handle, request);
-    if (!result && !eventually([&] { return (result = call(handle, request)).ok(); })) {
+    auto retry = [&] {
+      set_last_error(result.error().message);
+      result = call(handle, request);
+      return result.ok();
+    };
+    if (!result && !eventually(retry)) {
       report("purchase " + name + " has no result: " + result.error().message);
       return false;
     }
@@ -156,6 +166,11 @@ private:
     });
   }
 
+  void set_last_error(const std::string& message) {
+    std::lock_guard guard{mutex_};
+    last_error_ = message;
+  }
+
   void report(const std::string& violation) {
     std::lock_guard guard{mutex_};
     errors_ += violation + "\n";
@@ -171,6 +186,7 @@ private:
   std::atomic<std::uint64_t> aliases_ = 0;
   std::mutex mutex_;
   std::string errors_;
+  std::string last_error_; ///< Of a purchase that was then retried.
   std::vector<std::jthread> threads_;
 };
 
@@ -199,12 +215,20 @@ CAF_TEST(workflows and indexes and transactions stay correct with flat memory) {
       servers.kill(node);
       return [&servers, node] { servers.start(node); };
     };
+    // Stop at once, while the logs still end with the stall.
+    auto require_progress = [&] {
+      auto before = load.summary();
+      if (load.await_progress())
+        return true;
+      servers.keep_files();
+      throw test_failure{fmt::format("the load has stalled: first {}, then {}. The last error: {}. The logs are in {}",
+                                     before, load.summary(), load.last_error(), servers.scratch() / "")};
+    };
     std::array<std::vector<std::size_t>, 2> mebibytes;
     auto end = steady::now() + run_duration();
     do {
       auto next_round = std::min(end, steady::now() + 1min);
-      split_and_merge(
-        servers, user, [&] { return load.await_progress(); }, fault);
+      split_and_merge(servers, user, require_progress, fault);
       std::this_thread::sleep_until(next_round);
       for (std::size_t node = 0; node < mebibytes.size(); ++node)
         mebibytes[node].push_back(servers.process(node).resident_bytes() >> 20);
