@@ -99,7 +99,7 @@ std::vector<partition_status> remote_nodes::partitions_of(std::size_t i) {
   if (!processes[i].alive())
     throw std::runtime_error{"node " + std::to_string(i + 1) + " has ended"};
   if (!handles[i])
-    if (auto connected = connect(system, reach.nodes[i].address, 1s))
+    if (auto connected = connect(observer_system, reach.nodes[i].address, 1s))
       handles[i] = *connected;
   auto found = call(handles[i], get_status{}, 5s);
   if (!found)

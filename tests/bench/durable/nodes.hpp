@@ -1,4 +1,4 @@
-/// Three processes with durable actors, and the actor system of their clients in this one.
+/// Three processes with durable actors, and the actor systems of their clients in this one.
 #pragma once
 
 #include <array>
@@ -57,11 +57,17 @@ private:
   };
 
   client_only_config config_;
+  client_only_config observer_config_;
   std::optional<relay> relay_;
 
 public:
   std::array<child, 3> processes;
-  caf::actor_system system{config_};
+  caf::actor_system system{config_}; ///< Runs the load.
+
+  /// Runs the observer and `handles`. An open loop can saturate the threads of `system`, and would then starve the
+  /// requests that end it.
+  caf::actor_system observer_system{observer_config_};
+
   client_config reach;
   std::array<raft_actor, 3> handles;
 };

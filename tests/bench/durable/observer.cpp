@@ -17,7 +17,9 @@ void observation::extend(const observation& next) {
   client_cpu_seconds += next.client_cpu_seconds;
 }
 
-observer::observer(remote_nodes& nodes) : client{connect_durable(nodes.system, nodes.reach).value()}, nodes_{nodes} {
+observer::observer(remote_nodes& nodes)
+  : client{connect_durable(nodes.observer_system, nodes.reach).value()},
+    nodes_{nodes} {
   constexpr int tickers = 16;
   count_accounts(client); // waits for all leaders
   for (int i = 0; i < tickers; ++i) {
