@@ -205,7 +205,6 @@ CAF_TEST(workflows and indexes and transactions stay correct with flat memory) {
     .partitions = 3, .arguments = {"--kommander.disk-stall-timeout=30s"}, .application = KOMMANDER_MARKET_NODE};
   with_cluster(options, [](cluster& servers, client& user) {
     market_load load{servers};
-    CAF_REQUIRE(load.await_progress());
     // A restart would hide a leak, so only the last node is killed. The others are paused.
     auto fault = [&](std::size_t node) -> std::function<void()> {
       if (node + 1 < servers.size()) {
@@ -224,6 +223,7 @@ CAF_TEST(workflows and indexes and transactions stay correct with flat memory) {
       throw test_failure{fmt::format("the load has stalled: first {}, then {}. The last error: {}. The logs are in {}",
                                      before, load.summary(), load.last_error(), servers.scratch() / "")};
     };
+    require_progress();
     std::array<std::vector<std::size_t>, 2> mebibytes;
     auto end = steady::now() + run_duration();
     do {
@@ -235,7 +235,10 @@ CAF_TEST(workflows and indexes and transactions stay correct with flat memory) {
       std::cout << fmt::format("{}; n1 has {} MiB, n2 {} MiB", load.summary(), mebibytes[0].back(), mebibytes[1].back())
                 << std::endl;
     } while (steady::now() < end);
-    CAF_CHECK_EQUAL(load.verdict(), "");
+    auto violations = load.verdict();
+    if (!violations.empty())
+      servers.keep_files();
+    CAF_CHECK_EQUAL(violations, "");
     if (run_duration() >= memory_check_duration_min)
       CAF_CHECK(std::ranges::all_of(mebibytes, is_flat));
   });
