@@ -36,7 +36,7 @@ std::chrono::seconds run_duration() {
   return true;
 }();
 
-/// Threads that place purchases, change aliases and query the indexes.
+/// Threads that place purchases, change aliases, query the indexes and read snapshots.
 class market_load {
 public:
   explicit market_load(const cluster& servers) : actors_{connect_to(servers)} {
@@ -44,6 +44,7 @@ public:
       traders_.push_back(fmt::format("trader{}", traders_.size()));
     for (std::uint64_t seed = 0; seed < 8; ++seed)
       threads_.emplace_back([this, seed](const std::stop_token& stop) { run(seed, stop); });
+    threads_.emplace_back([this](const std::stop_token& stop) { read_snapshots(stop); });
   }
 
   bool await_progress() {
@@ -101,13 +102,19 @@ private:
       std::ranges::shuffle(names, random);
       auto name = fmt::format("{}-{}", seed, step);
       auto is_placed = buy(name, {names[0], {names[1], static_cast<std::int64_t>(1 + random() % 50)}});
-      if (is_placed && random() % 5 == 0)
+      if (is_placed && step % 5 == 0)
         check_index(names[0]);
       if (random() % 5 == 0 && call(actors_.actor<trader>(names[2]), set_alias{std::to_string(random() % 60)}))
         ++aliases_;
-      if (random() % 40 == 0)
-        check_snapshot();
       std::this_thread::sleep_until(next_step);
+    }
+  }
+
+  /// Has its own pace, so that `await_progress` gets a snapshot read however slow the purchases are.
+  void read_snapshots(const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      check_snapshot();
+      std::this_thread::sleep_for(1s);
     }
   }
 
@@ -140,8 +147,10 @@ private:
 
   std::optional<std::vector<actor_result<account>>> check_snapshot() {
     auto found = actors_.read_snapshot<trader>(traders_, get_account{}).get();
-    if (!found)
+    if (!found) {
+      set_last_error("snapshot read: " + found.error().message);
       return std::nullopt;
+    }
     std::int64_t gained_cents = 0;
     std::set<std::string> aliases;
     for (const auto& [name, result] : *found) {
@@ -186,7 +195,7 @@ private:
   std::atomic<std::uint64_t> aliases_ = 0;
   std::mutex mutex_;
   std::string errors_;
-  std::string last_error_; ///< Of a purchase that was then retried.
+  std::string last_error_; ///< Of a purchase or snapshot read that was then retried.
   std::vector<std::jthread> threads_;
 };
 
