@@ -83,8 +83,8 @@ public:
   explicit archiver(const options& opts) : opts_{opts}, name_{lock_archive(opts.directory)} {}
 
   [[noreturn]] void run() {
-    copier_.refresh(); // a wrong address or credential ends the command at once
-    resume();
+    auto status = copier_.refresh(); // a wrong address or credential ends the command at once
+    resume(status);
     for (;;) {
       auto began = clock::now();
       step();
@@ -99,7 +99,7 @@ private:
     std::cerr << text << std::endl;
   }
 
-  void resume() {
+  void resume(const node_status& status) {
     for (const auto& child : fs::directory_iterator{opts_.directory})
       if (is_own_directory(child.path()) && !fs::exists(child.path() / "manifest.json"))
         remove_backup(child.path());
@@ -108,6 +108,7 @@ private:
       return;
     const auto& newest = all->back();
     cluster_id_ = newest.cluster;
+    reject_other_cluster(status);
     auto writer = backup_writer::reopen(newest.directory, show_in(copier_.status_line));
     copier_.status_line.end();
     if (!writer)
@@ -145,14 +146,20 @@ private:
                       text));
   }
 
-  /// Nodes that have lost all their disks begin an empty cluster, whose backups must not displace the real ones.
   node_status refresh() {
     auto status = copier_.refresh();
     if (status.random_cluster_id.empty())
       throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet, or runs release 0.10"};
-    if (cluster_id_ != 0 && status.random_cluster_id != fmt::format("{:016x}", cluster_id_))
-      throw other_cluster_error();
+    reject_other_cluster(status);
     return status;
+  }
+
+  /// Nodes that have lost all their disks begin an empty cluster, whose backups must not displace the real ones.
+  void reject_other_cluster(const node_status& status) const {
+    if (cluster_id_ == 0 || status.random_cluster_id.empty())
+      return;
+    if (status.random_cluster_id != fmt::format("{:016x}", cluster_id_))
+      throw other_cluster_error();
   }
 
   [[nodiscard]] command_exit other_cluster_error() const {

@@ -558,7 +558,9 @@ CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup)
     CAF_CHECK(archiver.comes_to_say("a different cluster than the archive"));
     CAF_CHECK_EQUAL(archiver.status(), 1);
     await_command(servers, "kommanderctl backup create nights/tuesday");
-    CAF_CHECK(contains(run_script(servers, "kommanderctl backup follow archive", 1), "a different cluster"));
+    auto refusal = run_script(servers, "kommanderctl backup follow archive", 1);
+    CAF_CHECK(contains(refusal, "a different cluster"));
+    CAF_CHECK(!contains(refusal, "Continuing"));
     CAF_CHECK(
       contains(run_script(servers, "kommanderctl backup check nights"), "tuesday belongs to a different cluster"));
 
