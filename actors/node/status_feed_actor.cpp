@@ -58,6 +58,8 @@ public:
 
   /// The timer may keep this object alive, but must not keep the listeners.
   void on_exit() override {
+    for (const auto& each : subscribers_)
+      demonitor(each.listener.address());
     subscribers_.clear();
   }
 

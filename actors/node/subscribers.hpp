@@ -31,6 +31,8 @@ public:
   }
 
   void clear() {
+    for (const auto& listener : listeners_)
+      node_.actor->demonitor(listener.address()); // or it pins the node's memory until it terminates
     listeners_.clear();
   }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/caf/monitor.hpp"
 #include "actors/partition/apply/delivery_batcher.hpp"
 #include "actors/partition/commit_queue.hpp"
 #include "actors/partition/compaction/replica_eraser.hpp"
@@ -42,7 +43,7 @@ public:
         return compactor_.release_holds(down.source);
       machine_.on_ended(": " + cafx::describe(system(), down.reason));
     });
-    monitor(parts_.machine.plain);
+    cafx::monitor_until_exit(this, parts_.machine.plain);
     replica_.start(std::move(parts_.maintenance));
     machine_.publish_map();
     if (machine_.check_version(machine_.state().machine_version()))
@@ -106,6 +107,7 @@ public:
     replica_.begin_stop();
     replica_.sleep();
     replica_.pace_election();
+    compactor_.demonitor_owners();
     parts_ = partition_parts{};
   }
 

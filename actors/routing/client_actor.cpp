@@ -214,8 +214,11 @@ public:
     fail_all(reads_);
     fail_all(queries_);
     fail_all(worker_calls_);
-    for (auto& [id, node] : nodes_)
+    for (auto& [id, node] : nodes_) {
       caf::anon_send_exit(node.connector, caf::exit_reason::user_shutdown);
+      if (node.handle)
+        demonitor(node.handle.address()); // or it pins this actor's memory until it terminates
+    }
     caf::anon_send_exit(timer_, caf::exit_reason::user_shutdown);
     nodes_.clear();
   }

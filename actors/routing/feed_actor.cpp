@@ -1,4 +1,5 @@
 // The actor behind `follow_log`. A pending read, a backoff timer or an unacknowledged delivery keeps it alive.
+#include "actors/caf/monitor.hpp"
 #include "actors/common/times.hpp"
 #include "actors/routing/cursor_order.hpp"
 #include "actors/routing/feed_core.hpp"
@@ -43,9 +44,9 @@ public:
     cafx::use_library_handlers(this);
     set_down_handler(
       [this](const caf::down_msg& down) { down.source == listener_.address() ? finish() : on_source_down(); });
-    monitor(listener_);
+    cafx::monitor_until_exit(this, listener_);
     if (auto source = caf::actor_cast<caf::strong_actor_ptr>(source_))
-      monitor(source);
+      cafx::monitor_until_exit(this, source);
     send(this, feed_backoff_tick{});
     return {
       [this](const stop_following&) { finish(); },

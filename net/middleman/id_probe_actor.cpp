@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/caf/monitor.hpp"
 #include "actors/common/entropy.hpp"
 #include "net/log.hpp"
 
@@ -38,7 +39,7 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     set_down_handler([this](const caf::down_msg& message) { on_down(message); });
-    monitor(settings_.gateway);
+    cafx::monitor_until_exit(this, settings_.gateway);
     cafx::enqueue(settings_.gateway, ctrl(), caf::make_message(attach_probe{epoch_}), context());
     delayed_send(this, settings_.context.connect_timeout + settings_.context.handshake_timeout, probe_timeout{});
     dial();

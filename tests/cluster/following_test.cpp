@@ -776,3 +776,27 @@ CAF_TEST(with history no feed ends under all faults) {
   CAF_CHECK_EQUAL(sum.losses, sum.losses_by_restarts);
   CAF_CHECK_LESS_OR_EQUAL(sum.losses * 10, sum.complete);
 }
+
+// A weak handle, such as that of a monitor, pins all the memory of an actor.
+CAF_TEST(a stopped feed and a removed partition release their memory) {
+  keyed_cluster x{{.nodes = 1}};
+  auto is_released = [&](const caf::actor_addr& ended) {
+    return x.run([&] { return caf::actor_cast<caf::actor_control_block*>(ended)->weak_refs == 1; }, 2min);
+  };
+  auto plain = x.change_and_await(create_partition{}).partition;
+  CAF_REQUIRE(x.call(1, propose{.partition = plain, .payloads = "a=1"}));
+
+  test_feed live{x, x.node(1)};
+  live.await_start();
+  caf::anon_send(caf::actor_cast<log_feed>(live.feed), stop_following{});
+  CAF_CHECK(is_released(live.feed));
+
+  auto replica = std::make_shared<caf::actor_addr>();
+  auto owner = x.system->spawn([&, replica](caf::event_based_actor* self) -> caf::behavior {
+    self->send(x.node(1), retain{.partition = plain, .index = {}, .owner = self});
+    return {[self, replica](const operation_result&) { *replica = self->current_sender()->address(); }};
+  });
+  x.wait_until([&] { return static_cast<bool>(*replica); }, "the replica retains its entries");
+  change_surely(x, remove_partition{plain});
+  CAF_CHECK(is_released(*replica));
+}

@@ -188,6 +188,11 @@ void log_compactor::handle(const release& request, const responder<operation_res
   reply_to({status::success, {}});
 }
 
+void log_compactor::demonitor_owners() {
+  for (const auto& [owner, id] : hold_owners_)
+    replica_.actor.demonitor(owner);
+}
+
 void log_compactor::release_holds(const caf::actor_addr& owner) {
   auto found = hold_owners_.extract(owner);
   if (found.empty())

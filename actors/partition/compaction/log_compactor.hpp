@@ -33,6 +33,9 @@ public:
   void handle(const release& request, const responder<operation_result>& reply_to);
   void release_holds(const caf::actor_addr& owner);
 
+  /// Call at exit, or the owners of holds pin the memory of the actor until they terminate.
+  void demonitor_owners();
+
   /// True if the log still has the entries from `next` on, and they are small enough to retain for a feed.
   [[nodiscard]] bool may_hold_for_feed(log_index next) const;
 

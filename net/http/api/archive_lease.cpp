@@ -1,5 +1,7 @@
 #include "net/http/api/archive_lease.hpp"
 
+#include "actors/caf/monitor.hpp"
+
 namespace kommander::net {
 
 namespace {
@@ -17,7 +19,7 @@ std::shared_ptr<archive_lease> archive_lease::open(const raft_actor& node, consu
   lease->expires_at_ = system.clock().now() + duration;
   auto owner = system.spawn([lease, address = node.address()](caf::event_based_actor* self) -> caf::behavior {
     cafx::use_library_handlers(self);
-    self->monitor(address);
+    cafx::monitor_until_exit(self, address);
     self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
     return {[self, lease](const http_task& task) { task.run(self); }};
   });

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <thread>
 
+#include "actors/caf/monitor.hpp"
 #include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/node_counters.hpp"
@@ -46,7 +47,7 @@ constexpr auto empty_line_interval = 250ms;
 /// Owns retained entries. Exits with the node, or on `end_copy`.
 caf::behavior hold_entries(caf::event_based_actor* self, const raft_actor& node) {
   cafx::use_library_handlers(self);
-  self->monitor(node);
+  cafx::monitor_until_exit(self, node);
   self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
   return {[self](const end_copy&) { self->quit(); }};
 }
