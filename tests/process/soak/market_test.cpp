@@ -6,7 +6,6 @@
 #include <caf/test/unit_test.hpp>
 #include <spdlog/fmt/fmt.h>
 
-#include <cstdlib>
 #include <mutex>
 #include <random>
 #include <thread>
@@ -211,9 +210,6 @@ bool is_flat(const std::vector<std::size_t>& mebibytes) {
 } // namespace
 
 CAF_TEST(workflows and indexes and transactions stay correct with flat memory) {
-  // By default, glibc keeps more unused memory in each of its many arenas whenever it has freed a larger block than
-  // before. One such block looks like a leak of 10 MiB, and the slack would hide a real one.
-  ::setenv("GLIBC_TUNABLES", "glibc.malloc.arena_max=2:glibc.malloc.mmap_threshold=131072", 1);
   cluster_options options{
     .partitions = 3, .arguments = {"--kommander.disk-stall-timeout=30s"}, .application = KOMMANDER_MARKET_NODE};
   with_cluster(options, [](cluster& servers, client& user) {
