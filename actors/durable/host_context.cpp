@@ -70,7 +70,10 @@ std::optional<row_change> host_context::postpone(const std::string& name, const 
   auto [content, guard] = unpack_guarded(value);
   if (!guard)
     return std::nullopt;
-  auto rest = guard->partition == partition ? std::min(guard->length, guard->until - steady()) : guard->length;
+  // Another partition's stopwatch proves nothing here. But a host's keys never change, so that partition has written the
+  // guard before this host started. Without this credit, a row that keeps moving would never expire.
+  auto until = guard->partition == partition ? guard->until : started_at + guard->length;
+  auto rest = std::min(guard->length, until - steady());
   auto time = time_of(now());
   auto end = std::min(time + rest, guard->date.value_or(millis::max()));
   if (end <= time)

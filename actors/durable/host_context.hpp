@@ -38,6 +38,7 @@ struct host_context {
   /// Returns the current limit of the activation cache, which the hosts of a node share.
   std::function<std::size_t()> cache_bytes = [] { return std::size_t{0}; };
   std::size_t type_due_rows_max = 32'768; ///< Limit on the queued due rows of one actor type. Tests lower it.
+  millis started_at = {};                 ///< The reading of `steady` at the start of this host. Its processor sets it.
 
   /// Returns the result of `reader(actor_rows&)`. Blocks, and throws on a disk error.
   template <class Reader>

@@ -33,9 +33,14 @@ transaction_rows read_transaction_rows(const host_context& context, const row_st
   return found;
 }
 
+std::shared_ptr<const host_context> with_start_time(host_context context) {
+  context.started_at = context.steady();
+  return std::make_shared<host_context>(std::move(context));
+}
+
 } // namespace
 
-processor::processor(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
+processor::processor(host_context context) : io_{with_start_time(std::move(context))} {}
 
 processor::~processor() {
   for (auto* actor : actors_.all_active()) {

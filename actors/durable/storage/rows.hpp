@@ -139,7 +139,7 @@ std::string group_of_index(row_kind kind, std::string_view type, std::uint64_t i
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
 /// therefore only triggers a check of the guard.
 struct steady_guard {
-  partition_id partition = {}; ///< Owner of the stopwatch. In any other partition, `length` starts over.
+  partition_id partition = {}; ///< Owner of the stopwatch. In any other, `length` counts from the host's start.
   millis until = {};           ///< Expiry on that stopwatch.
   millis length = {};
   std::optional<millis> date = {}; ///< Log time at which the guard expires regardless.

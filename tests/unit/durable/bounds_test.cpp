@@ -49,6 +49,22 @@ CAF_TEST(after all work and the retention the store has the states and nothing e
   x.check_replicas();
 }
 
+CAF_TEST(a key expires although it is in another partition whenever it falls due) {
+  probe_cluster x{{}, {.key_retention = 1min}};
+  must(x.call<probe>(x.ann, note{"once"}, {"key"}));
+  auto home = x.partition_of<probe>(x.ann);
+  auto start = x.now();
+  for (auto minute = 1; minute <= 5; ++minute) {
+    x.run_for(start + minute * 1min - 15s - x.now());
+    auto away = x.split_at<probe>(x.ann);
+    if (minute == 1)
+      CAF_CHECK(x.rows()[row_kind::key] == 1U);
+    x.run_for(30s);
+    x.merge(home, away);
+  }
+  CAF_CHECK(x.rows()[row_kind::key] == 0U);
+}
+
 CAF_TEST(idle actors and distant timers and keys leave their partitions quiescent) {
   probe_cluster x;
   x.failing = {"rejected"};

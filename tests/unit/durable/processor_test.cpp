@@ -153,6 +153,18 @@ CAF_TEST(the stopwatch of another partition does not expire a key) {
   CAF_CHECK_EQUAL(add_once(), 2);
 }
 
+CAF_TEST(the retention of a moved key counts from the start of its new host) {
+  add_once();
+  pass_time(12h);
+  partition = partition_id{2};
+  restart();
+  pass_time(24h - 1s);
+  jump(48h), flush();
+  CAF_CHECK_EQUAL(add_once(), 1);
+  pass_time(2s), flush();
+  CAF_CHECK_EQUAL(add_once(), 2);
+}
+
 CAF_TEST(a late cleanup does not remove a receipt that has been renewed) {
   run(batch_of(ann, add{1}));
   pass_time(11s);
