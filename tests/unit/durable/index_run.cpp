@@ -104,11 +104,11 @@ public:
     run_for(10s); // no write with an unknown outcome can take effect any longer
     std::map<std::string, std::uint64_t> expected{{"by_rank", 0}, {"by_tag", 0}};
     auto earlier_writes = std::exchange(writes_, {});
-    for (const auto& [name, state] :
+    for (const auto& [name, found] :
          must(testing::basic_durable_cluster::run(client().read_all<item>(names, get_item{})))) {
-      writes_.push_back({name, must(state), 0, 0, proposal_outcome::applied});
-      expected["by_rank"] += item_query{.uses_ranks = true}.entries_of(name, *state).size();
-      expected["by_tag"] += item_query{}.entries_of(name, *state).size();
+      writes_.push_back({name, must(found), 0, 0, proposal_outcome::applied});
+      expected["by_rank"] += item_query{.uses_ranks = true}.entries_of(name, *found).size();
+      expected["by_tag"] += item_query{}.entries_of(name, *found).size();
     }
     for (auto i = 0; i < 8; ++i) {
       auto& asked = start_query();
@@ -296,16 +296,16 @@ private:
   void check(const item_query& asked) {
     ++sum[asked.error ? "failed queries" : "checked queries"];
     auto states = possible_states(asked);
-    for (const auto& [name, state] : asked.reads)
-      expect(states[name].contains(state) && !asked.entries_of(name, state).empty(),
+    for (const auto& [name, found] : asked.reads)
+      expect(states[name].contains(found) && !asked.entries_of(name, found).empty(),
              "the read of " + name + " does not match its query");
     if (asked.error)
       return;
     std::set<model_entry> certain;
     std::map<std::string, std::size_t> uncertain; // the most entries of each actor that may have changed
     for (const auto& [name, possible] : states) {
-      for (const auto& state : possible) {
-        auto entries = asked.entries_of(name, state);
+      for (const auto& candidate : possible) {
+        auto entries = asked.entries_of(name, candidate);
         if (possible.size() == 1)
           certain.merge(entries);
         else
