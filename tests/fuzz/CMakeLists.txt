@@ -26,7 +26,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(fuzz_caf PRIVATE -g1 -Wno-deprecated-declarations)
   target_link_libraries(fuzz_caf PUBLIC CAF::core CAF::io OpenSSL::Crypto spdlog::spdlog)
   kommander_fuzzer(records SOURCES wal/format/record.cpp ${encoding} LINK xxHash::xxhash)
-  kommander_fuzzer(values SOURCES actors/common/value_encoding.cpp ${encoding} LINK xxHash::xxhash)
+  kommander_fuzzer(values SOURCES actors/common/value_encoding.cpp ${encoding} LINK spdlog::spdlog xxHash::xxhash)
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
                    net/middleman/basp_${kommander_basp}.cpp ${encoding}
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
@@ -34,7 +34,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/http/api/json.cpp net/http/server/wire.cpp net/security/credentials.cpp net/security/certificate.cpp
                    net/security/openssl.cpp actors/common/audit.cpp
                    net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/text_encoding.cpp
-                   actors/common/config.cpp actors/common/config_text.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
+                   actors/common/config.cpp actors/common/config_text.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp
+                   actors/common/node_clock.cpp ${encoding}
                    LINK Boost::headers nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp

@@ -30,7 +30,7 @@ route_table routes_with(access_level permission) {
   return route_table::make(std::move(routes), named_schemas()).value();
 }
 
-/// Reads the values of all kinds of requests. A wrong value throws a `problem`.
+/// Reads the values of all kinds of requests. A wrong value throws an `http_failure`.
 void read_values(const http_request& request) {
   request_body body{request.body, "type payload payload_base64 payloads payloads_base64 key sequence flag timeout_ms"};
   std::ignore = body.text("type");
@@ -89,7 +89,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   try {
     serve(tables[data[0] % 3], {reinterpret_cast<const char*>(data + 1), size - 1},
           std::size_t{1} << (data[0] / 3 % 16));
-  } catch (const problem& why) {
+  } catch (const http_failure& why) {
     auto response = problem_response(why);
     demand(why.http >= 400 && validate_response(response).empty(), "an error has the status of an error");
     demand(serialize_head(response, {}, false).starts_with("HTTP/1.1 "), "a response is one of HTTP");
