@@ -164,7 +164,7 @@ CAF_TEST(a damaged command is rejected or decodes to another valid command) {
     auto text = chance.spoil(text_of(valid[chance.random()() % valid.size()]));
     if (auto x = decode_map_command(bytes::copy(text))) {
       ++read;
-      CAF_REQUIRE(text_of(*x).substr(1) == text.substr(1)); // one encoding, after the format number
+      CAF_REQUIRE(is_same_encoding(text, text_of(*x)));
     }
   }
   CAF_CHECK(read > 1000);

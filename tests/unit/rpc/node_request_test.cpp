@@ -132,8 +132,7 @@ std::vector<node_reply> replies() {
     status_report{status::success, raft_id{3}, {}, text("state")}};
 }
 
-/// Damages messages. Each accepted one must equal its own encoding, because each message has only one encoding.
-/// The first byte is the exception: it may name a newer format than the message needs.
+/// Damages messages. Each accepted one must match its own encoding.
 template <class Decode>
 void spoil(const std::vector<bytes>& inputs, Decode decode) {
   test::mutator mutator{4711};
@@ -142,7 +141,7 @@ void spoil(const std::vector<bytes>& inputs, Decode decode) {
     auto spoilt = bytes{mutator.spoil(std::string{inputs[mutator.random()() % inputs.size()].view()})};
     if (auto x = decode(spoilt)) {
       ++accepted;
-      CAF_REQUIRE(encode(*x).view().substr(1) == spoilt.view().substr(1));
+      CAF_REQUIRE(test::is_same_encoding(spoilt.view(), encode(*x).view()));
     }
   }
   CAF_CHECK(accepted > 1000); // most damages of payloads are valid
@@ -186,6 +185,18 @@ CAF_TEST(a truncated or extended message is rejected) {
 CAF_TEST(a damaged message is rejected or decodes to another valid message) {
   spoil(encoded(requests()), decode_node_request);
   spoil(encoded(replies()), decode_node_reply);
+}
+
+CAF_TEST(a request in a newer format than it needs is encoded without the empty fields) {
+  auto oldest = encode(node_request{bootstrap_request{{raft_id{1}, raft_id{2}}, a_cluster(), 5}});
+  auto newer = std::string{oldest.view()} + '\0'; // `restored_backup`
+  newer[0] = 3;
+  auto found = decode_node_request(bytes::copy(newer));
+  CAF_REQUIRE(found);
+  CAF_CHECK(encode(*found) == oldest);
+  CAF_CHECK(test::is_same_encoding(newer, oldest.view()));
+  newer.back() = 1;
+  CAF_CHECK(!test::is_same_encoding(newer, oldest.view()));
 }
 
 CAF_TEST(invalid requests are rejected) {
