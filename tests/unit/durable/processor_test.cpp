@@ -220,6 +220,20 @@ CAF_TEST(the correction of a slow log clock fires no timer early) {
   CAF_CHECK_EQUAL(sum_of(ann), 3);
 }
 
+CAF_TEST(the guard of a moved timer counts from the start of its new host) {
+  uncertainty = 1h;
+  run(batch_of(ann, remind{}));
+  partition = partition_id{2};
+  steady += 1000h;
+  restart();
+  pass_time(30s);
+  jump(30min);
+  pass_time(29s);
+  CAF_CHECK_EQUAL(sum_of(ann), 0);
+  pass_time(2s);
+  CAF_CHECK_EQUAL(sum_of(ann), 1);
+}
+
 CAF_TEST(a late commit batch does not find the missing record that it expects) {
   auto asked = batch_of(ann, add{5});
   asked.deadline = now + 1h;
