@@ -22,7 +22,7 @@ set(slow_suites
 set(sanitize_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
     blocking_pool cluster_report_threads durable_handles wal_scheduler process_crash process_split)
 set(races_suites ${sanitize_suites} log net_middleman net_link net_client net_secret net_tls_sockets process_members
-    process_backup)
+    process_backup ctl_send_all)
 
 # Debian packages that run.sh installs only for these suites.
 set(packages_of_alerts prometheus)
