@@ -247,12 +247,41 @@ named_samples samples(caf::actor_system& system) {
   return all;
 }
 
-std::map<std::string, std::string> read_samples(const std::string& path) {
-  std::map<std::string, std::string> all;
+using stored_samples = std::map<std::string, std::string>;
+
+stored_samples read_samples(const std::string& path) {
+  stored_samples all;
   std::ifstream file{path};
   for (std::string name, content; file >> name >> content;)
     all[name] = from_hex(content);
   return all;
+}
+
+stored_samples read_format_1() {
+  auto all = read_samples(golden + "/format-1.txt");
+  // Only hosts of rules version 1 exchanged these, and none was ever stored.
+  for (std::string retired : {"acknowledgement", "due_rows", "hint", "pull", "pulled"})
+    all.erase("kommander::durable::" + retired);
+  all.erase("kommander::actor_details"); // the response to the retired `actor_query`
+  if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
+    for (const auto& [name, content] : read_samples(golden + "/format-1-caf1.txt"))
+      all[name] = content;
+  return all;
+}
+
+/// Returns the samples of each released format, oldest first. A format inherits those that its file does not replace.
+std::vector<stored_samples> read_released_formats() {
+  std::vector<stored_samples> formats{read_format_1()};
+  for (auto format = 2; format <= format_max(); ++format) {
+    auto path = golden + "/format-" + std::to_string(format) + ".txt";
+    if (format == format_max() && !std::filesystem::exists(path))
+      break; // not released yet
+    auto all = read_samples(path);
+    CAF_REQUIRE(!all.empty());
+    all.insert(formats.back().begin(), formats.back().end());
+    formats.push_back(std::move(all));
+  }
+  return formats;
 }
 
 /// Compares two field lists of the form "type,(added),fixed)". The added part is optional, and only its end may grow.
@@ -319,23 +348,17 @@ std::size_t run_node(const std::string& log, std::size_t more) {
 CAF_TEST(all messages and records are those of format 1 or extend them) {
   config settings;
   caf::actor_system system{settings};
-  auto released = read_samples(golden + "/format-1.txt");
-  // Only hosts of rules version 1 exchanged these, and none was ever stored.
-  for (std::string retired : {"acknowledgement", "due_rows", "hint", "pull", "pulled"})
-    released.erase("kommander::durable::" + retired);
-  released.erase("kommander::actor_details"); // the response to the retired `actor_query`
+  const auto released = read_released_formats();
+  const auto& previous = released.back();
   auto present = samples(system);
-  if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
-    for (const auto& [name, content] : read_samples(golden + "/format-1-caf1.txt"))
-      released[name] = content;
-  auto previous = read_samples(golden + "/format-2.txt");
-  previous.insert(released.begin(), released.end());
   if (updates) {
     std::ofstream file{unreleased};
     for (const auto& [name, each] : present)
-      if (!previous.contains(name) || previous[name] != each.content)
+      if (!previous.contains(name) || previous.at(name) != each.content)
         file << name << " " << hex(each.content) << "\n";
   }
+  if (released.size() == format_max()) // a released format is frozen: raise `format_max` before you change a sample
+    CAF_CHECK(read_samples(unreleased).empty());
   auto known = read_samples(unreleased);
   known.insert(previous.begin(), previous.end());
   CAF_CHECK_EQUAL(known.size(), present.size());
@@ -343,9 +366,9 @@ CAF_TEST(all messages and records are those of format 1 or extend them) {
     CAF_MESSAGE(name);
     CAF_CHECK_EQUAL(hex(each.content), hex(known[name]));
     CAF_CHECK_EQUAL(hex(each.repeat(bytes{known[name]})), hex(known[name]));
-    for (const auto* older : {&released, &previous})
-      if (older->contains(name))
-        check_extends(name, each, older->at(name));
+    for (const auto& older : released)
+      if (older.contains(name))
+        check_extends(name, each, older.at(name));
   }
 }
 
