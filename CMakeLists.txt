@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 foreach(part "" _MAJOR _MINOR _PATCH _TWEAK) # otherwise a parent project without a version gets ours
   set(CMAKE_PROJECT_VERSION${part} "")
 endforeach()
@@ -35,9 +35,10 @@ if(PROJECT_IS_TOP_LEVEL)
 elseif(NOT KOMMANDER_INSTALL)
   set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON) # the parent builds only the libraries that it links
 endif()
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are no modules, and scanning would preprocess every file twice
 if(CMAKE_CXX_VISIBILITY_PRESET) # the headers have no export annotations
   set(CMAKE_CXX_VISIBILITY_PRESET default)
 endif()
@@ -46,6 +47,7 @@ if(NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
 endif()
 list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 
+include(cmake/check_compiler.cmake)
 include(cmake/speed.cmake)
 include(cmake/module.cmake)
 set(kommander_bundles_caf FALSE)
@@ -85,7 +87,7 @@ if(KOMMANDER_ROCKSDB)
 endif()
 if(KOMMANDER_SQLITE)
   find_package(SQLite3 REQUIRED)
-  list(APPEND kommander_databases SQLite::SQLite3)
+  list(APPEND kommander_databases SQLite3::SQLite3)
 endif()
 if(KOMMANDER_TESTS OR (KOMMANDER_EXAMPLES AND KOMMANDER_SERVER))
   find_package(CLI11 REQUIRED)
@@ -106,16 +108,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Run GCC's garbage collector only above 512 MiB.
   target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # std::stable_sort of GCC 12's library calls a deprecated function. Generic lambdas may need a capture in only one branch.
-  target_compile_options(kommander_flags INTERFACE -Wno-deprecated-declarations -Wno-unused-lambda-capture)
+  # Generic lambdas may need a capture in only one branch. CAF numbers its type ids with __COUNTER__.
+  target_compile_options(kommander_flags INTERFACE -Wno-unused-lambda-capture -Wno-c2y-extensions)
 endif()
 if(KOMMANDER_SANITIZE)
   target_compile_options(kommander_flags INTERFACE -fsanitize=${KOMMANDER_SANITIZE} -fno-sanitize=null
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(kommander_flags INTERFACE -fsanitize=${KOMMANDER_SANITIZE})
-  if(KOMMANDER_SANITIZE MATCHES address)
-    target_compile_definitions(kommander_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:__SANITIZE_ADDRESS__>) # as GCC does
-  endif()
 endif()
 
 # The programs use mimalloc where it is installed: under load, glibc's allocator takes a fifth of the CPU time.
@@ -144,7 +143,7 @@ function(kommander_library target)
   get_property(objects GLOBAL PROPERTY kommander_objects)
   get_property(cold_objects GLOBAL PROPERTY kommander_cold_objects) # last: the linker takes the first copy of a template
   add_library(${target} ${ARGN} ${objects} ${cold_objects})
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME kommander EXPORT_NAME kommander
                         VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
   target_include_directories(${target} PUBLIC "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>")

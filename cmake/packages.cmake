@@ -36,9 +36,31 @@ install(FILES "${documents}/kommanderctl.1.gz" DESTINATION "${CMAKE_INSTALL_MAND
 install(FILES "${documents}/kommanderctl" DESTINATION "${CMAKE_INSTALL_DATADIR}/bash-completion/completions" ${tool})
 install(FILES examples/server/deploy/kommander-server.service DESTINATION lib/systemd/system ${server} EXCLUDE_FROM_ALL)
 install(FILES examples/server/deploy/server.conf DESTINATION /etc/kommander ${server} EXCLUDE_FROM_ALL)
+install(PROGRAMS cmake/install_toolchain.sh DESTINATION "${CMAKE_INSTALL_DATADIR}/kommander" EXCLUDE_FROM_ALL) # for images
 kommander_pkg_config(kommander "lib/${CMAKE_LIBRARY_ARCHITECTURE}/pkgconfig" EXCLUDE_FROM_ALL) # as Debian demands
 install(DIRECTORY examples/server/deploy/chart DESTINATION "${doc}/kommander-server/deploy" ${server})
 install(DIRECTORY "${documents}/handbook/" DESTINATION "${doc}/kommander-server" ${server})
+
+# The programs need the runtime libraries of their compiler. Unless those are the system's, each package brings private copies,
+# so that it runs on a plain Debian. Static linking would put two versions into one process, because CAF and RocksDB are shared.
+# The copies are two levels below /usr/lib, or CPack would take them for public libraries and trigger ldconfig.
+set(runtime_notice "")
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-file-name=${library} OUTPUT_VARIABLE original
+                  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH "${original}" original)
+  if(NOT EXISTS "${original}" OR original MATCHES "^(/usr)?/lib")
+    continue()
+  endif()
+  execute_process(COMMAND "${CMAKE_STRIP}" --strip-unneeded -o "${documents}/${library}" "${original}" COMMAND_ERROR_IS_FATAL ANY)
+  install(FILES "${documents}/${library}" DESTINATION lib/kommander-server/runtime ${server} EXCLUDE_FROM_ALL)
+  install(FILES "${documents}/${library}" DESTINATION lib/kommanderctl/runtime ${tool} EXCLUDE_FROM_ALL)
+  file(READ cmake/packages/runtime.copyright runtime_notice)
+endforeach()
+if(runtime_notice)
+  set_property(TARGET kommander-server APPEND PROPERTY INSTALL_RPATH "$ORIGIN/../lib/kommander-server/runtime")
+  set_property(TARGET kommanderctl APPEND PROPERTY INSTALL_RPATH "$ORIGIN/../lib/kommanderctl/runtime")
+endif()
 
 # Extracts the terms of an MIT licence file, indented as a Debian control field, and its copyright line.
 function(kommander_read_licence file holder terms)

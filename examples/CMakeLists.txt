@@ -41,7 +41,7 @@ target_link_libraries(13_search PRIVATE kommander_flags kommander::kommander Cpp
 kommander_compile_as(13_search cold)
 add_dependencies(guide 13_search)
 
-kommander_example(shop durable/shop.cpp COLD LINK CppHttplib::CppHttplib SQLite::SQLite3 nlohmann_json::nlohmann_json)
+kommander_example(shop durable/shop.cpp COLD LINK CppHttplib::CppHttplib SQLite3::SQLite3 nlohmann_json::nlohmann_json)
 if(KOMMANDER_OPENTELEMETRY)
   target_link_libraries(shop PRIVATE kommander::opentelemetry)
 endif()
@@ -55,6 +55,6 @@ kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp
                   ctl/actors.cpp ctl/actor_lists.cpp ctl/index_check.cpp
                   ctl/risks.cpp ctl/sqlite.cpp ctl/export.cpp ctl/send_job.cpp ctl/send_all.cpp COLD
                   LINK kommander::kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog
-                       SQLite::SQLite3)
+                       SQLite3::SQLite3)
 
 kommander_example(kommander-server server/main.cpp LINK kommander::kv kommander_allocator)

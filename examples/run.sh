@@ -19,6 +19,7 @@ esac
 
 bank=${KOMMANDER_BANK:-}
 if [ -z "$bank" ]; then
+  require_toolchain
   install_packages "$demo_packages"
   # tests/run.sh builds in the same directory, and reuses the library. If it ran first, its configuration stays.
   if [ -e "$root/build/dev/suites.txt" ]; then

@@ -36,6 +36,8 @@ target_link_libraries(kommander_http PRIVATE Boost::headers nlohmann_json::nlohm
 # mutexes make them unnecessary. Clang rejects old releases of Boost.DateTime.
 set_source_files_properties(http/server/port.cpp http/server/wire.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON
                             COMPILE_DEFINITIONS "BOOST_ASIO_DISABLE_FENCED_BLOCK;BOOST_ASIO_DISABLE_BOOST_DATE_TIME")
+# Old releases of Beast use std::aligned_storage, which C++23 deprecates.
+set_source_files_properties(http/server/wire.cpp PROPERTIES COMPILE_OPTIONS -Wno-deprecated-declarations)
 # The console's files are embedded in the library as strings.
 set(console_texts "")
 foreach(name index.html style.css actions.js actor.js actor_list.js actors.js repairs.js api.js charts.js dom.js events.js format.js grid.js keys.js

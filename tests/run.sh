@@ -94,6 +94,7 @@ fi
 
 needed=$test_packages
 [ -z "$instrumented" ] || needed="$needed $sanitizer_packages"
+require_toolchain
 install_packages "$needed"
 configure "$preset"
 table="$root/build/$preset/suites.txt"

@@ -34,8 +34,9 @@ jobs:
       KOMMANDER_WERROR: "ON"
     steps:
       - name: Install what the checkout and the cache need
-        run: apt-get -q update && apt-get -q -y install --no-install-recommends ca-certificates git zstd
+        run: apt-get -q update && apt-get -q -y install --no-install-recommends bzip2 ca-certificates git zstd
       - uses: actions/checkout@v4
+      - uses: ./.github/actions/toolchain
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache
@@ -61,9 +62,10 @@ jobs:
         run: |
           sed -i 's/ bookworm-updates/& bookworm-backports/' /etc/apt/sources.list.d/debian.sources
           apt-get -q update
-          apt-get -q -y install --no-install-recommends ca-certificates git \
+          apt-get -q -y install --no-install-recommends bzip2 ca-certificates git \
             opentelemetry-cpp-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc
       - uses: actions/checkout@v4
+      - uses: ./.github/actions/toolchain
       - run: root=$PWD sh -c '. cmake/prepare.sh && install_packages && configure release -DKOMMANDER_OPENTELEMETRY=ON -DKOMMANDER_WERROR=ON'
       - run: sh tests/run.sh --release process_tracing
 
@@ -72,6 +74,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+      - uses: ./.github/actions/toolchain
       - name: Install Homebrew's binary package of CAF 1.x
         run: |
           eval "$(/home/linuxbrew/.linuxbrew/bin/brew shellenv)"
@@ -80,7 +83,7 @@ jobs:
       - run: sh tests/run.sh --release --caf1
       - run: sh tests/run.sh --release --caf1 caf_registry own_types durable_handles install mistakes process_bank ctl
 
-  # The newest compiler and libraries, on a system without CAF.
+  # The newest libraries, on a system without CAF.
   current:
     runs-on: ubuntu-latest
     timeout-minutes: 120
@@ -98,7 +101,7 @@ jobs:
           environment-name: current
           condarc: "channels: [conda-forge]"
           create-args: >-
-            gxx>=16 rocksdb>=11 sysroot_linux-64>=2.34 cmake ninja cli11 cpp-httplib libboost-devel libnghttp2 nlohmann_json
+            gxx>=16 rocksdb>=11 sysroot_linux-64>=2.34 cmake>=4.4 ninja cli11 cpp-httplib libboost-devel libnghttp2 nlohmann_json
             openssl spdlog sqlite xxhash zlib
       - name: Build
         run: |

@@ -1,6 +1,6 @@
 /// An immutable value that one thread replaces while others read it.
 ///
-/// `std::atomic<std::shared_ptr>` of GCC 12 does not order a `load` before the next `store`, which is a data race.
+/// `std::atomic<std::shared_ptr>` of GCC 16 does not order a `load` before the next `store`, which is a data race.
 #pragma once
 
 #include <memory>

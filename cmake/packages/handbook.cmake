@@ -2,7 +2,7 @@
 # source code, or to a page for developers, becomes plain text.
 #
 #   cmake -DSOURCE_DIR=<checkout> -DOUTPUT_DIR=<directory> -P handbook.cmake
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Maps a file in the checkout to its output path. Empty: the file is not installed.
 function(place_of file result)

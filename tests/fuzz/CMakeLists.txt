@@ -7,7 +7,7 @@ function(kommander_fuzzer name)
   cmake_parse_arguments(PARSE_ARGV 1 fuzzer "" "" "SOURCES;LINK")
   list(TRANSFORM fuzzer_SOURCES PREPEND "${PROJECT_SOURCE_DIR}/")
   add_executable(fuzz-${name} EXCLUDE_FROM_ALL targets/${name}.cpp ${fuzzer_SOURCES})
-  target_compile_features(fuzz-${name} PRIVATE cxx_std_20)
+  target_compile_features(fuzz-${name} PRIVATE cxx_std_23)
   target_include_directories(fuzz-${name} PRIVATE "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
   target_compile_options(fuzz-${name} PRIVATE -O1 -g1 -fno-omit-frame-pointer -fsanitize=fuzzer,address,undefined
                          -fno-sanitize=null,vptr,function -fno-sanitize-recover=all -Wno-deprecated-declarations)

@@ -40,7 +40,7 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp erasure_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
                 store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp transactions_test.cpp ${tests_with_preload}
-                LINK process_harness kommander kommander_linearizability OpenSSL::SSL SQLite::SQLite3 CppHttplib::CppHttplib)
+                LINK process_harness kommander kommander_linearizability OpenSSL::SSL SQLite3::SQLite3 CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)
 target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")

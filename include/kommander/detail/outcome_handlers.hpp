@@ -38,9 +38,7 @@ using outcome_traits = decltype(detail::parts_of_outcome(std::type_identity<std:
 #ifndef __clang__
 #  pragma GCC diagnostic ignored "-Wnon-template-friend"
 #  pragma GCC diagnostic ignored "-Wunused-function"
-#  if __GNUC__ >= 16
-#    pragma GCC diagnostic ignored "-Wsfinae-incomplete" // a slot is tested before it is filled, by design
-#  endif
+#  pragma GCC diagnostic ignored "-Wsfinae-incomplete" // a slot is tested before it is filled, by design
 #endif
 
 /// Holds an actor's outcome number `Index`. The slot of an outcome itself is filled if any actor handles it.

@@ -20,7 +20,8 @@ build_previous() (
     mv "$root.new" "$root"
   fi
   cp -p "$checkout/tests/process/upgrade/stalled_bank.cpp" "$root/examples/durable"
-  configure release -DKOMMANDER_TESTS=OFF
+  install_packages g++-12 # the compiler of that release
+  configure release -DKOMMANDER_TESTS=OFF -DCMAKE_CXX_COMPILER=g++-12
   # shellcheck disable=SC2086  # a list of words
   build release $programs
 )

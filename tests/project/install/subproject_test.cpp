@@ -32,7 +32,7 @@ struct parent : scratch_project {
   }
 
   void write(const std::string& lines) {
-    std::ofstream{path("source/CMakeLists.txt")} << "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n"
+    std::ofstream{path("source/CMakeLists.txt")} << "cmake_minimum_required(VERSION 4.4)\nproject(app LANGUAGES CXX)\n"
                                                  << "enable_testing()\nadd_executable(app main.cpp)\n"
                                                  << lines;
   }
@@ -71,7 +71,7 @@ void check_rejections_of_the_compiler(parent& there) {
     #include <kommander/testing/durable.hpp>
   )";
   auto errors = there.run("export PKG_CONFIG_PATH=../prefix/lib/pkgconfig; '" CXX_COMPILER
-                          "' -std=c++20 -fsyntax-only $(pkg-config --cflags kommander) durable.cpp 2>&1 | grep "
+                          "' -std=c++23 -fsyntax-only $(pkg-config --cflags kommander) durable.cpp 2>&1 | grep "
                           "'error.*KOMMANDER_ROCKSDB=OFF'");
   for (const auto* name : {"spawn_durable", "open_store", "connect_durable", "testing/durable.hpp"})
     CAF_CHECK(contains(errors, name));
@@ -106,10 +106,10 @@ CAF_TEST(a subdirectory changes no setting of its parent and adds no tests or ex
   CAF_CHECK_EQUAL(there.settings(), before);
   CAF_CHECK(!fs::exists(there.path("run/compile_commands.json")));
   auto own_flags = there.run("grep -E '^CXX_(FLAGS|DEFINES)' CMakeFiles/app.dir/flags.make");
-  // CMake passes no -std flag to a compiler that defaults to C++20.
+  // CMake passes no -std flag to a compiler that defaults to C++23.
   auto standard = there.run("echo __cplusplus | '" CXX_COMPILER
                             "' $(sed -n 's/^CXX_FLAGS =//p' CMakeFiles/app.dir/flags.make) -x c++ -E -P -");
-  CAF_CHECK_GREATER_OR_EQUAL(std::stol(standard), 202002L);
+  CAF_CHECK_GREATER_OR_EQUAL(std::stol(standard), 202302L);
   for (const auto* flag : {"NDEBUG", " -O", " -W", " -f"})
     CAF_CHECK(!contains(own_flags, flag));
   auto rules = " --include=flags.make --include=build.make --include=link.txt .";

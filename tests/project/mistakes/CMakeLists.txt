@@ -5,5 +5,5 @@ set(directories "$<TARGET_PROPERTY:kommander,INTERFACE_INCLUDE_DIRECTORIES>")
 set(macros "$<TARGET_PROPERTY:kommander,INTERFACE_COMPILE_DEFINITIONS>")
 set(flags_file "${CMAKE_CURRENT_BINARY_DIR}/application_flags")
 file(GENERATE OUTPUT "${flags_file}"
-     CONTENT "-std=c++20 '-I$<JOIN:${directories},' '-I>' $<$<BOOL:${macros}>:-D$<JOIN:${macros}, -D>>")
+     CONTENT "-std=c++23 '-I$<JOIN:${directories},' '-I>' $<$<BOOL:${macros}>:-D$<JOIN:${macros}, -D>>")
 target_compile_definitions(test-mistakes PRIVATE CXX_COMPILER="${CMAKE_CXX_COMPILER}" FLAGS_FILE="${flags_file}")

@@ -90,7 +90,7 @@ CAF_TEST(an omitted enumerator is an error even if our headers are system header
     compilers.insert("g++");
   for (const auto& compiler : compilers) {
     auto said = test::run_shell("cd '" + directory.path() + "' && LC_ALL=C '" + compiler
-                                + "' -std=c++20 -pedantic-errors -fsyntax-only -isystem '" KOMMANDER_SOURCE_DIR
+                                + "' -std=c++23 -pedantic-errors -fsyntax-only -isystem '" KOMMANDER_SOURCE_DIR
                                   "/include' app.cpp")
                   .output;
     CAF_MESSAGE(said);
@@ -144,7 +144,7 @@ CAF_TEST(each wrong request or event gives one readable error) {
     all += mistakes;
   }
   // The compiler has its own words for a member that KOMMANDER_FIELDS lacks.
-  CAF_CHECK(lines_with(said, "point", "decomposes into 2 elements") > 0);
+  CAF_CHECK(lines_with(said, "point", " 2 elements") > 0);
   auto copies = lines_with(test::read_file(path), " // ", "changes a copy");
   CAF_CHECK(lines_with(said, " error: ", "read-only") + lines_with(said, " error: ", "cannot assign") == copies);
   all += copies;

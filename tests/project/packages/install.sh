@@ -11,6 +11,11 @@ not() { # "!" alone never ends a shell
 }
 kommander-server --version
 kommanderctl --version
+# Other machines lack the runtime libraries of a compiler that no package has installed.
+for library in $(ldd /usr/bin/kommander-server /usr/bin/kommanderctl | awk '$1 ~ /^lib(stdc\+\+|gcc_s)/ { print $3 }'); do
+  file=$(realpath "$library")
+  dpkg --search "$file" || dpkg --search "${file#/usr}"
+done
 zgrep -q 'data\\-dir' /usr/share/man/man8/kommander-server.8.gz
 source /usr/share/bash-completion/completions/kommanderctl
 COMP_WORDS=(kommanderctl stat) COMP_CWORD=1

@@ -3,7 +3,7 @@
 # Also writes a table of the bugs, core_bugs.inc or -DTABLE=<file>. Copies all of SOURCES, with or without bugs. Fails if
 # the text of a bug does not occur exactly once. Then the core has changed, and the bug must be changed as well.
 
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 file(READ "${BUGS}" all_bugs)
 set(section_mark "\n== ")
 set(find_mark "\n-- find in ")
