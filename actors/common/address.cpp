@@ -85,8 +85,7 @@ failure_or<endpoint> parse_endpoint(std::string_view text) {
   if (has_brackets)
     host = host.substr(1, host.size() - 2);
   auto port = parse_number<std::uint16_t>(text.substr(colon + 1)).value_or(0);
-  if (colon == std::string_view::npos || port == 0 || !is_host(host)
-      || (has_brackets && host.find(':') == std::string::npos))
+  if (colon == std::string_view::npos || port == 0 || !is_host(host) || (has_brackets && !host.contains(':')))
     return failure{status::invalid_argument, "\"" + std::string{text}
                                                + "\" must look like host:port, for example "
                                                  "10.0.0.3:4000, n3.example.org:4000 or [::1]:4000"};

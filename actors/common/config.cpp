@@ -293,7 +293,7 @@ std::string quoted(const std::string& x) {
 }
 
 bool is_size(const setting_info& x) {
-  return x.name.find("bytes") != std::string_view::npos;
+  return x.name.contains("bytes");
 }
 
 struct description {
@@ -378,7 +378,7 @@ std::vector<std::string> split_list(std::string_view text) {
   for (auto c : text)
     if (c == ',')
       items.emplace_back();
-    else if (std::string_view{"[]\" \t"}.find(c) == std::string_view::npos)
+    else if (!std::string_view{"[]\" \t"}.contains(c))
       items.back() += c;
   return items;
 }
@@ -598,7 +598,7 @@ std::span<const setting_info> all_settings() {
 const setting_info* find_setting(std::string_view option) {
   auto normalized = dashed(option);
   for (const auto& x : all_settings()) {
-    auto is_original = std::ranges::count(original_options, std::pair{x.name, std::string_view{normalized}}) > 0;
+    auto is_original = std::ranges::contains(original_options, std::pair{x.name, std::string_view{normalized}});
     auto is_member = normalized != "mode" && normalized == dashed(x.name.substr(x.name.find('.') + 1));
     if (is_original || is_member || normalized == x.option())
       return &x;

@@ -198,7 +198,7 @@ std::string similar_name(std::string_view input, std::span<const std::string> na
     }
   if (!best.empty() || input.size() < 4)
     return best;
-  auto longer = std::ranges::find_if(names, [input](const auto& x) { return x.find(input) != std::string::npos; });
+  auto longer = std::ranges::find_if(names, [input](const auto& x) { return x.contains(input); });
   return longer != names.end() ? *longer : best;
 }
 

@@ -33,8 +33,7 @@ void occupy_standard_descriptors() {
 
 bool is_out_of_descriptors(std::string_view reason) {
   const auto& category = std::generic_category();
-  return reason.find(category.message(EMFILE)) != std::string_view::npos
-         || reason.find(category.message(ENFILE)) != std::string_view::npos;
+  return reason.contains(category.message(EMFILE)) || reason.contains(category.message(ENFILE));
 }
 
 bool is_near_descriptor_limit(int descriptor, std::size_t reserve) {

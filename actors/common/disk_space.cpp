@@ -26,7 +26,7 @@ std::uint64_t reclaim_threshold(const wal_space& space) noexcept {
 }
 
 bool is_out_of_space(const failure& error) {
-  auto mentions = [&error](const char* cause) { return error.message.find(cause) != std::string::npos; };
+  auto mentions = [&error](const char* cause) { return error.message.contains(cause); };
   return error.code == status::disk_full
          || (error.code == status::storage_failed
              && (mentions(std::strerror(ENOSPC)) || mentions(std::strerror(EDQUOT))

@@ -51,7 +51,7 @@ std::string url_encode(std::string_view text) {
   constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.~";
   std::string encoded;
   for (auto c : text)
-    encoded += plain.find(c) != plain.npos ? std::string{c} : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    encoded += plain.contains(c) ? std::string{c} : fmt::format("%{:02X}", static_cast<unsigned char>(c));
   return encoded;
 }
 

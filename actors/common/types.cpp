@@ -6,7 +6,7 @@
 namespace kommander {
 
 std::string to_string(const endpoint& address) {
-  auto host = address.host.find(':') == std::string::npos ? address.host : "[" + address.host + "]";
+  auto host = address.host.contains(':') ? "[" + address.host + "]" : address.host;
   return host + ":" + std::to_string(address.port);
 }
 

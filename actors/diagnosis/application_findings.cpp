@@ -112,10 +112,10 @@ void add_cause(const cluster_view& view, const cause_group& group, finding_list&
   const auto& first = *group.reports.front();
   std::vector<raft_id> nodes;
   for (const auto* each : group.reports)
-    if (std::ranges::count(nodes, each->node) == 0)
+    if (!std::ranges::contains(nodes, each->node))
       nodes.push_back(each->node);
   auto is_led_there = [&](const partition_view& x) {
-    return x.id != system_partition && std::ranges::count(nodes, x.leader) > 0;
+    return x.id != system_partition && std::ranges::contains(nodes, x.leader);
   };
   auto code = first.code;
   if (code == handlers_stopped && std::ranges::any_of(view.partitions, is_led_there))
@@ -148,7 +148,7 @@ void diagnose_application(const cluster_view& view, bool takes_writes, finding_l
       if (!is_from_application(next.code))
         next.code = application_problem;
       next.text = with_period(next.text);
-      if (takes_writes || std::ranges::count(next.causes, reported_problem::unavailable_partition) == 0)
+      if (takes_writes || !std::ranges::contains(next.causes, reported_problem::unavailable_partition))
         all.push_back(std::move(next));
     }
   fault_index faults;

@@ -13,10 +13,6 @@ constexpr double rate_window_seconds = 10;
 /// Allowance for internal entries, which that rate excludes.
 constexpr double internal_entry_allowance = 64;
 
-bool contains_node(const std::vector<raft_id>& all, raft_id node) noexcept {
-  return std::ranges::find(all, node) != all.end();
-}
-
 } // namespace
 
 // -- partitions -------------------------------------------------------------------------------------------------------
@@ -27,7 +23,7 @@ const replica_view* partition_view::find(raft_id node) const noexcept {
 }
 
 bool partition_view::votes(raft_id node) const noexcept {
-  return contains_node(voters, node) || contains_node(former_voters, node);
+  return std::ranges::contains(voters, node) || std::ranges::contains(former_voters, node);
 }
 
 std::vector<raft_id> partition_view::all_voters() const {
@@ -85,8 +81,8 @@ member_health cluster_view::evaluate_health(raft_id member) const {
   auto peer = std::ranges::find(seen.peers, member, [](const peer_contact& x) { return x.node.id; });
   if (peer != seen.peers.end() && peer->other_disk && !are_disconnected(self(), member))
     return member_health::empty;
-  auto lacks_link = [member](const auto& each) { return contains_node(each.second.disconnected, member); };
-  if (contains_node(seen.dead, member) || contains_node(seen.suspects, member)
+  auto lacks_link = [member](const auto& each) { return std::ranges::contains(each.second.disconnected, member); };
+  if (std::ranges::contains(seen.dead, member) || std::ranges::contains(seen.suspects, member)
       || std::ranges::all_of(facts.statuses, lacks_link))
     return member_health::down;
   return facts.queried_all_members ? member_health::silent : member_health::up;
@@ -154,7 +150,7 @@ const node_status* cluster_view::status_of(raft_id node) const noexcept {
 
 bool cluster_view::are_disconnected(raft_id one, raft_id other) const noexcept {
   auto misses = [this](raft_id x, raft_id y) {
-    return status_of(x) != nullptr && contains_node(status_of(x)->disconnected, y);
+    return status_of(x) != nullptr && std::ranges::contains(status_of(x)->disconnected, y);
   };
   return misses(one, other) || misses(other, one);
 }

@@ -57,7 +57,7 @@ void add_voter_count(const cluster_view& view, const partition_view& partition, 
 void finding_list::add(finding_code code, raft_id node, std::string text, std::string remedy, std::string actor_type,
                        std::string actor_name, std::string subject) {
   auto& same = findings_[{code, node}];
-  if (same.size() < members_max && std::ranges::count(same, text, &finding::text) == 0)
+  if (same.size() < members_max && !std::ranges::contains(same, text, &finding::text))
     same.push_back({code,
                     severity_of(code),
                     node,

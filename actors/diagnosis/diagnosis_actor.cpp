@@ -151,7 +151,7 @@ private:
     auto self = facts.members.self.id;
     std::vector<raft_id> targets{self};
     for (const auto& member : facts.map.roster.members)
-      if (facts.queried_all_members && member.id != self && std::ranges::count(facts.members.dead, member.id) == 0)
+      if (facts.queried_all_members && member.id != self && !std::ranges::contains(facts.members.dead, member.id))
         targets.push_back(member.id);
     // Only the leader of a quiescent partition knows its voters.
     auto is_brief = std::ranges::all_of(round_->callers, [](const auto& x) { return x.request.without.empty(); });

@@ -40,7 +40,7 @@ std::optional<raft_id> choose_successor(const partition_status& partition, const
   auto peers = partition.peers;
   std::erase_if(peers, [&](const peer_status& peer) {
     const auto* member = members.roster.find(peer.peer);
-    auto is_dead = std::ranges::count(members.dead, peer.peer) > 0; // a quiesced leader has not noticed
+    auto is_dead = std::ranges::contains(members.dead, peer.peer); // a quiesced leader has not noticed
     return member == nullptr || member->read_only || member->maintenance || is_dead;
   });
   if (peers.empty())

@@ -67,7 +67,7 @@ void check_links(const cluster_view& view, raft_id node, const node_status& stat
     const auto* other = view.status_of(peer);
     if (!view.is_alive(peer) || view.facts.map.roster.find(node) == nullptr)
       continue;
-    if (other != nullptr && !other->members.empty() && std::ranges::count(other->members, node, &node_info::id) == 0) {
+    if (other != nullptr && !other->members.empty() && !std::ranges::contains(other->members, node, &node_info::id)) {
       out.add(member_unknown, node, view.name_of(node) + " is not a member for " + view.name_of(peer) + ".",
               "If the cluster was recovered without it, start it with an empty directory. Otherwise check the network "
               "between them.");
@@ -236,7 +236,7 @@ void check_member_lists(const cluster_view& view, finding_list& out) {
   std::set<raft_id> unlisted;
   for (const auto& [node, status] : view.facts.statuses) {
     const auto& listed = status.bootstraps_with;
-    auto is_unlisted = [&](raft_id voter) { return std::ranges::count(listed, voter) == 0; };
+    auto is_unlisted = [&](raft_id voter) { return !std::ranges::contains(listed, voter); };
     if (listed.empty() || !std::ranges::all_of(listed, is_member) || std::ranges::none_of(voters, is_unlisted))
       continue;
     unsafe.push_back(node);

@@ -102,7 +102,7 @@ public:
 private:
   [[nodiscard]] bool is_excluded(raft_id node) const {
     const auto* member = view_.facts.map.roster.find(node);
-    return std::ranges::count(excluded_nodes_, node) > 0 || (member != nullptr && member->role == member_role::leaving);
+    return std::ranges::contains(excluded_nodes_, node) || (member != nullptr && member->role == member_role::leaving);
   }
 
   /// Returns the number of members that can take over a placed replica.
@@ -129,7 +129,7 @@ private:
         ++moved;
       } else if (is_excluded(voter)) {
         size -= is_removal_ ? 1 : 0;
-        if (std::ranges::count(excluded_nodes_, voter) == 0)
+        if (!std::ranges::contains(excluded_nodes_, voter))
           missing[voter] = "leaves the cluster";
       } else if (auto reason = quorum_blocker(view_, partition, voter); !reason.empty()) {
         missing[voter] = std::move(reason);
@@ -176,10 +176,10 @@ bool is_replica_moving(const partition_view& partition, raft_id node) {
   if (partition.info == nullptr || !partition.info->placement.is_placed())
     return false;
   const auto& placement = partition.info->placement;
-  if (std::ranges::count(placement.read_only, node) > 0)
+  if (std::ranges::contains(placement.read_only, node))
     return false;
-  return std::ranges::count(placement.replicas, node) == 0
-         || (placement.phase != placement_phase::settled && std::ranges::count(placement.former, node) == 0);
+  return !std::ranges::contains(placement.replicas, node)
+         || (placement.phase != placement_phase::settled && !std::ranges::contains(placement.former, node));
 }
 
 } // namespace
@@ -215,7 +215,7 @@ voter_count count_voters(const cluster_view& view, const partition_view& partiti
       result.missing.push_back(voter);
       result.is_degraded = result.is_degraded || found == voter_health::absent;
     }
-  auto counts = [&](raft_id node) { return partition.votes(node) && std::ranges::count(result.missing, node) == 0; };
+  auto counts = [&](raft_id node) { return partition.votes(node) && !std::ranges::contains(result.missing, node); };
   for (auto [one, other] : view.broken_links) // without a third voter, these two cannot form a majority
     if (counts(one) && counts(other)) {
       result.missing.push_back(other == partition.leader ? one : other);

@@ -10,10 +10,6 @@ namespace kommander {
 
 namespace {
 
-bool is_among(const std::vector<raft_id>& all, raft_id node) {
-  return std::ranges::find(all, node) != all.end();
-}
-
 /// Returns `partitions_text`, capitalized.
 std::string partitions_subject(const std::vector<partition_id>& ids) {
   return "P" + partitions_text(ids).substr(1);
@@ -81,7 +77,7 @@ private:
   }
 
   [[nodiscard]] static bool is_healthy_voter(const partition_diagnosis& partition, raft_id node) {
-    return is_among(partition.voters, node) && !is_among(partition.missing, node);
+    return std::ranges::contains(partition.voters, node) && !std::ranges::contains(partition.missing, node);
   }
 
   [[nodiscard]] bool may_lead(const partition_diagnosis& partition, raft_id node) const {
@@ -207,7 +203,7 @@ private:
     if (partition.basis.current && !partition.basis.divisible)
       reject("The state machine of partition " + to_string(partition.partition) + " is not a divisible_state_machine.");
     for (const auto& member : diagnosis_.members)
-      if (member.available_bytes < size && is_among(partition.voters, member.node))
+      if (member.available_bytes < size && std::ranges::contains(partition.voters, member.node))
         add(risky, fmt::format("The copy needs about {} MiB, and may fill the disk of {}.", (size >> 20) + 1,
                                member_text(map_.roster, member.node)));
   }
@@ -222,7 +218,7 @@ private:
       reject("No other voter can lead the partition now.");
     else if (action_.member == partition->leader)
       reject(member_name_ + " already leads the partition.");
-    else if (action_.member && !is_among(partition->voters, action_.member))
+    else if (action_.member && !std::ranges::contains(partition->voters, action_.member))
       reject(member_name_ + " is not a voter of the partition.");
     else if (action_.member && !may_lead(*partition, action_.member))
       reject(

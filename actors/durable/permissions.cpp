@@ -190,7 +190,7 @@ std::optional<failure> check_message_access(const caller& sender, const detail::
 std::optional<failure> narrow_listing(const caller& sender, list_query& listing) {
   if (!sender.may_inspect())
     return inspection_error(sender);
-  if (listing.prefixes.size() > listing_prefixes_max || std::ranges::count(listing.prefixes, std::string{}) > 0)
+  if (listing.prefixes.size() > listing_prefixes_max || std::ranges::contains(listing.prefixes, std::string{}))
     return raw_access_error(sender);
   if (!sender.is_limited())
     return std::nullopt;

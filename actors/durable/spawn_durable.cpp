@@ -124,7 +124,7 @@ void check_options(const durable_options& options, const std::vector<detail::dur
     throw invalid_argument("durable_options::suspension_threshold is " + std::to_string(options.suspension_threshold)
                            + ", but must be from 1 to 100");
   for (const auto& [type, size] : options.history_sizes) {
-    if (std::ranges::find(types, type, &detail::durable_type::name) == types.end())
+    if (!std::ranges::contains(types, type, &detail::durable_type::name))
       throw invalid_argument("keep_history names the type " + type + ", which is not in spawn_durable; add it there");
     if (size > history_size_max)
       throw invalid_argument("the history of " + type + " has " + std::to_string(size) + " entries, but the maximum is "

@@ -202,7 +202,7 @@ void replayed_backup::commit_intents(replayed_partition& to) {
         auto name = own.name(row_kind::decision, encode_number(intent.transaction.attempt));
         decided = own.load<decision_row>(name).value_or(decision_row{});
       });
-      if (std::ranges::count(decided.intents, intent.id, &prepared_intent::intent) == 0) {
+      if (!std::ranges::contains(decided.intents, intent.id, &prepared_intent::intent)) {
         ++aborted_intents_;
         continue;
       }

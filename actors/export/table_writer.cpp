@@ -103,7 +103,7 @@ bool has_moved_field(const stored_type& state, const std::string& layout) {
   for (std::size_t i = 0; i < layout.size() / hash_bytes; ++i) {
     auto stored = layout.substr(i * hash_bytes, hash_bytes);
     auto is_in_place = i < hashes.size() && hashes[i] == stored;
-    if (!is_in_place && std::ranges::count(hashes, stored) > 0)
+    if (!is_in_place && std::ranges::contains(hashes, stored))
       return true;
   }
   return false;

@@ -59,7 +59,7 @@ public:
     if (!content.is_object())
       reject(name_ + " must be a JSON object. Its fields are: " + all);
     for (auto i = content.begin(); i != content.end(); ++i)
-      if (std::ranges::find(known, std::string_view{i.key()}) == known.end())
+      if (!std::ranges::contains(known, std::string_view{i.key()}))
         reject(name_ + " has the unknown field " + quote_input(i.key()) + ". Use these: " + all);
   }
 

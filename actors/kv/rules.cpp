@@ -342,7 +342,7 @@ propose expire_due_rows(const std::vector<row>& due, const key_rows& rows) {
 /// An idempotency key adds a row, so the transaction must then be certain to remove one.
 bool is_delete_only(const transaction& txn) {
   auto is_removed = [&](const expectation& each) {
-    return each.mod_revision && std::ranges::count(txn.changes, each.key, &change::key) > 0;
+    return each.mod_revision && std::ranges::contains(txn.changes, each.key, &change::key);
   };
   return check(txn) && !txn.changes.empty()
          && std::ranges::none_of(txn.changes, [](const change& each) { return each.value.has_value(); })

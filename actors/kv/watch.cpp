@@ -573,7 +573,7 @@ private:
   }
 
   void wait_for_budget(watch_id id) {
-    if (std::ranges::find(awaiting_budget_, id) == awaiting_budget_.end())
+    if (!std::ranges::contains(awaiting_budget_, id))
       awaiting_budget_.push_back(id);
   }
 

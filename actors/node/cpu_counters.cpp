@@ -31,7 +31,7 @@ std::uint64_t quota_of_process(const std::string& root) {
   while (std::getline(memberships, hierarchy, ':') && std::getline(memberships, controllers, ':')
          && std::getline(memberships, path)) {
     auto is_v2 = controllers.empty();
-    if (!is_v2 && (controllers + ",").find("cpu,") == std::string::npos)
+    if (!is_v2 && !(controllers + ",").contains("cpu,"))
       continue;
     auto mount = root + (is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu");
     for (; path.starts_with('/'); path.erase(path.rfind('/')))

@@ -87,7 +87,7 @@ failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_
   auto nodes = bootstrap.members;
   for (auto& node : nodes)
     node.id = without_disk(node.id);
-  if (std::ranges::find(nodes, self.id, &node_info::id) == nodes.end())
+  if (!std::ranges::contains(nodes, self.id, &node_info::id))
     nodes.push_back(self);
   std::ranges::sort(nodes, {}, &node_info::id);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -188,7 +188,7 @@ bool joins_own_cluster(const node_parts& node) {
   std::ranges::copy(initial_member_ids(node), std::back_inserter(members));
   auto is_contact = [&](raft_id id) {
     return node.contacts.empty() ? !is_same_node(id, node.self.id) // a discovery names nobody
-                                 : std::ranges::count(node.contacts, without_disk(id), &node_info::id) > 0;
+                                 : std::ranges::contains(node.contacts, without_disk(id), &node_info::id);
   };
   auto names_self = [&](const std::string& text) {
     auto list = parse_member_list({}, text);

@@ -39,7 +39,7 @@ public:
     });
     return {
       [this](const subscribe_status& x) {
-        if (!x.listener || std::ranges::find(subscribers_, x.listener, &subscriber::listener) != subscribers_.end())
+        if (!x.listener || std::ranges::contains(subscribers_, x.listener, &subscriber::listener))
           return;
         monitor(x.listener);
         subscribers_.push_back({x.listener, std::clamp(x.interval, interval_min, interval_max), clock().now()});

@@ -107,7 +107,7 @@ void store_rebuild::survey_members(const std::shared_ptr<survey>& poll) {
       return;
     poll->own = *own;
     for (const auto& member : own->members) {
-      if (is_same_node(member.id, node_.self.id) || std::ranges::count(own->disconnected, member.id) > 0)
+      if (is_same_node(member.id, node_.self.id) || std::ranges::contains(own->disconnected, member.id))
         continue;
       ++poll->outstanding;
       fetch_status(member.id, [this, poll](const node_status* other) {

@@ -11,7 +11,7 @@ public:
   subscribers(const node_context& node, const leadership_core& leaders) : node_{node}, leadership_{leaders} {}
 
   void add(const event_listener& listener) {
-    if (!listener || std::ranges::find(listeners_, listener) != listeners_.end())
+    if (!listener || std::ranges::contains(listeners_, listener))
       return;
     node_.actor->monitor(listener);
     listeners_.push_back(listener);

@@ -30,7 +30,7 @@ bool read_line(std::ifstream& file, std::string& line) {
     auto is_partial = file.fail() && !file.eof() && !file.bad();
     std::string_view part{piece.data(), static_cast<std::size_t>(file.gcount()) - (file.good() ? 1 : 0)};
     line += part;
-    if (!is_partial || line.size() > line_bytes_max || part.find('\0') != std::string_view::npos)
+    if (!is_partial || line.size() > line_bytes_max || part.contains('\0'))
       return true;
     file.clear();
   }

@@ -278,7 +278,7 @@ failure_or<restore_plan> plan_of(const restore_request& request) {
       return invalid_argument("each member needs a name or number, and the address of its Raft port");
   }
   std::ranges::sort(plan.members);
-  if (std::ranges::count(plan.members, plan.self, &node_info::id) == 0)
+  if (!std::ranges::contains(plan.members, plan.self, &node_info::id))
     return invalid_argument("the node is not among the initial members: add it to their list on all nodes");
   for (const auto& member : plan.members)
     if (std::ranges::count(plan.members, member.id, &node_info::id) > 1

@@ -71,7 +71,7 @@ public:
       return;
     const auto& map = machine_.state().map().map();
     // A map from before this node's admission may predate a recovery, which changes the id.
-    if (std::ranges::count(map.roster.members, replica_.core().options().self, &member_info::id) == 0)
+    if (!std::ranges::contains(map.roster.members, replica_.core().options().self, &member_info::id))
       return;
     if (auto stored = std::exchange(unverified_cluster_, 0); stored != map.cluster)
       replica_.fail(foreign_data_error(stored, map.cluster));
@@ -127,7 +127,7 @@ private:
       return fmt::format("durable_state::cluster is 0 for {}, but must tell whose data the state machine has; return "
                          "the stored id, or without one, store and return get_durable_index::cluster",
                          replica_.name());
-    if (!reply.index || cluster_id_ == 0 || std::ranges::count(former_clusters_, reply.cluster) > 0)
+    if (!reply.index || cluster_id_ == 0 || std::ranges::contains(former_clusters_, reply.cluster))
       return std::nullopt;
     return foreign_data_error(reply.cluster, cluster_id_);
   }

@@ -13,7 +13,7 @@ void normalise(std::vector<raft_id>& nodes) {
 }
 
 bool contains(const std::vector<raft_id>& nodes, raft_id node) noexcept {
-  return std::ranges::find(nodes, node) != nodes.end(); // for a few nodes, faster than a binary search
+  return std::ranges::contains(nodes, node); // for a few nodes, faster than a binary search
 }
 
 std::size_t majority_of(const std::vector<raft_id>& voters) noexcept {

@@ -33,17 +33,13 @@ std::size_t succession_rank(const std::vector<raft_id>& voters, raft_id leader, 
   return (after_leader + count - 1 - partition.value() % (count - 1)) % (count - 1);
 }
 
-bool contains_vote(const std::vector<raft_id>& votes, raft_id voter) {
-  return std::find(votes.begin(), votes.end(), voter) != votes.end();
-}
-
 void add_vote(std::vector<raft_id>& granted, std::vector<raft_id>& rejected, raft_id from, bool grants) {
-  if (!contains_vote(granted, from) && !contains_vote(rejected, from))
+  if (!std::ranges::contains(granted, from) && !std::ranges::contains(rejected, from))
     (grants ? granted : rejected).push_back(from);
 }
 
 bool has_responded(const ballot& votes, raft_id voter) {
-  return contains_vote(votes.granted, voter) || contains_vote(votes.rejected, voter);
+  return std::ranges::contains(votes.granted, voter) || std::ranges::contains(votes.rejected, voter);
 }
 
 /// Returns the ballot of a running campaign, or null.
@@ -301,7 +297,7 @@ bool raft_core::retry_vote_requests() {
       self != nullptr && self->is_early && now_ - health_.last_leader_contact < options_.end_election_timeout)
     votes->election_timeout = options_.heartbeat_interval;
   for (auto voter : group().members())
-    if (!contains_vote(votes->granted, voter))
+    if (!std::ranges::contains(votes->granted, voter))
       request_vote(voter);
   return true;
 }

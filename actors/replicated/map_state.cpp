@@ -433,7 +433,7 @@ map_outcome map_state::apply(operation_id, const map_prefer_leader& change) {
     return rejected(status::invalid_argument, "a preferred leader is a node or a zone, but not both");
   if (node && std::ranges::none_of(members, [&](const auto& member) { return is_same_node(member.id, node); }))
     return rejected(status::member_not_found, member_name(map_.roster, node) + " is not a member, so it cannot lead");
-  if (!zone.empty() && std::ranges::find(members, zone, &member_info::zone) == members.end())
+  if (!zone.empty() && !std::ranges::contains(members, zone, &member_info::zone))
     return rejected(status::invalid_argument,
                     "no member is in zone \"" + zone + "\": use the zone setting of an existing member");
   auto may_lead = [&](const member_info& member) {

@@ -90,7 +90,7 @@ std::vector<raft_id> replica_selector::choose(std::size_t count, std::vector<raf
   while (keep.size() > count)
     keep.erase(std::ranges::max_element(keep, {}, removal_rank));
   auto left = candidates_;
-  std::erase_if(left, [&](raft_id x) { return std::ranges::find(keep, x) != keep.end(); });
+  std::erase_if(left, [&](raft_id x) { return std::ranges::contains(keep, x); });
   while (keep.size() < count && !left.empty()) {
     auto best = std::ranges::min_element(left, {}, addition_rank);
     keep.push_back(*best);
@@ -112,7 +112,7 @@ std::vector<raft_id> replica_selector::improve(const std::vector<raft_id>& repli
     // replicas.
     auto needed = moved + std::max(moved / 2, load_of(from).bytes / 20);
     for (auto to : candidates_) {
-      if (std::ranges::find(replicas, to) != replicas.end() || !can_host(to, size))
+      if (std::ranges::contains(replicas, to) || !can_host(to, size))
         continue;
       std::tuple gain{difference(replicas_in_zone(replicas, from), replicas_in_zone(rest, to)), is_low_on_space(from),
                       difference(weight(load_of(from)), weight(load_of(to)) + needed)};

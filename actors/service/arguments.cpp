@@ -99,9 +99,8 @@ option_values read_command_line(const std::vector<std::string>& arguments, decla
     const auto* option = find_in(original_options, name);
     option = option != nullptr ? option : find_declared(declared, name);
     if (option == nullptr && !argument.starts_with("--kommander.")
-        && (name == "config-file" || without_wrong_group(name).find('.') != std::string::npos)) {
-      caf_arguments.push_back(has_value() && argument.find('=') == std::string::npos ? argument + "=" + *next++
-                                                                                     : argument);
+        && (name == "config-file" || without_wrong_group(name).contains('.'))) {
+      caf_arguments.push_back(has_value() && !argument.contains('=') ? argument + "=" + *next++ : argument);
       continue;
     }
     if (option == nullptr)
@@ -132,7 +131,7 @@ void translate_directories(option_values& values) {
   for (const std::string adapter : {"rocksdb", "sqlite"}) {
     auto path = extract_option(values, adapter + "-wal-path");
     auto revision = extract_option(values, adapter + "-wal-revision");
-    if (revision && (!path || revision->text.find('/') != std::string::npos || revision->text == ".."))
+    if (revision && (!path || revision->text.contains('/') || revision->text == ".."))
       reject(revision->source + " must be the name of one directory in that of --" + adapter + "-wal-path");
     if (path)
       directories[adapter] = {path->text + (revision ? "/" + revision->text : ""), path->source};
@@ -168,7 +167,7 @@ void translate(option_values& values) {
   if (values.contains("https-ports"))
     add_value(values, "require-tls", value_kind::single, {"true", "--https-ports"});
   for (const auto* name : {"http-ports", "https-ports"})
-    if (auto ports = rename(name, "http-port"); ports && ports->text.find(',') != std::string::npos)
+    if (auto ports = rename(name, "http-port"); ports && ports->text.contains(','))
       reject(ports->source + " has several ports, but a node has one for HTTP: give only one");
   if (auto plain = extract_option(values, "allow-plaintext-listener"); plain && plain->text != "false")
     add_value(values, "require-tls", value_kind::single,

@@ -36,7 +36,7 @@ declared_option choice_option(std::string name, std::vector<std::string> all, st
     choices += (choices.empty() ? "" : &x == &all.back() ? " or " : ", ") + x;
   auto assign = [&to, all, choices](const std::string& input) {
     to = input;
-    return std::ranges::count(all, input) > 0 ? std::string{} : must_be(input, choices);
+    return std::ranges::contains(all, input) ? std::string{} : must_be(input, choices);
   };
   return {std::move(name), "NAME", text + " Values: " + choices + ".", to, assign};
 }
@@ -58,7 +58,7 @@ std::string placeholder_for(const setting_info& setting, const setting_pointer& 
     return "MEMBER,...";
   if (std::holds_alternative<std::string*>(member) || !setting.limits.names.empty())
     return setting.is_secret() ? "TEXT" : name.ends_with("host") ? "HOST" : "NAME";
-  return name.find("bytes") != std::string_view::npos ? "SIZE" : name.ends_with("port") ? "PORT" : "NUMBER";
+  return name.contains("bytes") ? "SIZE" : name.ends_with("port") ? "PORT" : "NUMBER";
 }
 
 declared_option setting_option(const setting_info& setting, raft_config& raft) {

@@ -63,7 +63,7 @@ bool is_truncated_config(const std::string& text) {
   auto parse_with_sentinel_at = [&](std::size_t position) {
     return parse_caf_settings(std::string{text}.insert(position, "\n" + sentinel + " = true\n"));
   };
-  if (caf::deep_to_string(parse_with_sentinel_at(text.size())).find(sentinel) != std::string::npos)
+  if (caf::deep_to_string(parse_with_sentinel_at(text.size())).contains(sentinel))
     return false;
   auto brace = text.rfind('}'); // CAF 1.x accepts braces around the whole file
   return brace == std::string::npos || parse_with_sentinel_at(brace).count(sentinel) == 0;

@@ -60,7 +60,7 @@ constexpr bool resume_drops_queued_flushes = std::pair{ROCKSDB_MAJOR, ROCKSDB_MI
 
 /// False for a record that the store itself has found invalid. Its file has the right checksum, and proves nothing.
 bool is_file_error(const std::string& cause) {
-  return cause.find("IO error: ") != std::string::npos || cause.find("Corruption: ") != std::string::npos;
+  return cause.contains("IO error: ") || cause.contains("Corruption: ");
 }
 
 time_span scrub_delay_after(std::uint64_t size) {

@@ -72,7 +72,7 @@ std::shared_ptr<void> store_directory::lock() const {
       return {held,
               [owner = &env](rocksdb::FileLock* file_lock) { owner->UnlockFile(file_lock).PermitUncheckedError(); }};
     auto text = outcome.ToString();
-    if (text.find("by current process") == std::string::npos || std::chrono::steady_clock::now() > limit)
+    if (!text.contains("by current process") || std::chrono::steady_clock::now() > limit)
       throw std::runtime_error{text + ". Is another node using it?"};
   }
 }

@@ -226,7 +226,7 @@ private:
 
 bool is_resource_exhausted(const rocksdb::Status& outcome) {
   auto text = outcome.ToString();
-  auto names = [&text](int code) { return text.find(std::generic_category().message(code)) != std::string::npos; };
+  auto names = [&text](int code) { return text.contains(std::generic_category().message(code)); };
   return outcome.IsNoSpace() || names(ENOSPC) || names(EDQUOT) || names(EMFILE) || names(ENFILE);
 }
 

@@ -21,7 +21,7 @@ std::vector<gossip_update> gossip_queue::take(std::size_t bytes_max, std::uint32
                                               std::initializer_list<raft_id> excluded) {
   std::vector<item*> all;
   for (auto& [subject, queued] : items_)
-    if (std::ranges::find(excluded, subject) == excluded.end())
+    if (!std::ranges::contains(excluded, subject))
       all.push_back(&queued);
   auto count = std::min(all.size(), bytes_max / gossip_update_bytes_max);
   std::ranges::partial_sort(all, all.begin() + static_cast<std::ptrdiff_t>(count), {}, [](const item* x) {

@@ -41,7 +41,7 @@ public:
   [[nodiscard]] time_point deadline() const;
 
   [[nodiscard]] bool is_accuser(raft_id id) const noexcept {
-    return std::ranges::find(accusers_, id) != accusers_.end();
+    return std::ranges::contains(accusers_, id);
   }
 
 private:

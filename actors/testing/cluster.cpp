@@ -597,7 +597,7 @@ void cluster::move_leader(partition_id partition, node_number to) {
     throw cluster_failure{problem + "the node is not running; start it first"};
   if (slot_of(to).read_only)
     throw cluster_failure{problem + "a read-only member never leads; name a voter"};
-  if (std::ranges::count(live_partitions(), partition) == 0)
+  if (!std::ranges::contains(live_partitions(), partition))
     throw cluster_failure{problem + "the partition does not exist"};
   std::string cause;
   for (auto end = now() + 1min;; scheduler.run_for(poll_interval)) {
@@ -606,7 +606,7 @@ void cluster::move_leader(partition_id partition, node_number to) {
       return;
     if (now() >= end && !cause.empty())
       throw cluster_failure{problem + cause};
-    if (std::ranges::count(hosts_of(partition), std::size_t{to}) == 0) {
+    if (!std::ranges::contains(hosts_of(partition), std::size_t{to})) {
       cause = "the node has no replica of it; name a node that has one, or raise the replication factor";
       continue;
     }

@@ -31,7 +31,7 @@ inline const char* why_not_plain_name(const std::string& line) {
     return "begins with a quotation mark: write such a name as {\"name\": …}, as actor list --json does";
   if (std::ranges::any_of(line, [](unsigned char each) { return each < ' '; }))
     return "has a control character: end each line with LF or CRLF, and write such a name as {\"name\": …}";
-  if (line.starts_with("NAME ") && line.find(" LAST CHANGE ") != std::string::npos)
+  if (line.starts_with("NAME ") && line.contains(" LAST CHANGE "))
     return "is the heading of a table: list the actors without --states";
   return nullptr;
 }

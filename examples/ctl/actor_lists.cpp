@@ -144,7 +144,7 @@ std::vector<listed_index> read_indexes(actor_api_client& api, const std::string&
                          .is_unique = index.value("unique", false),
                          .duplicates = index.value("duplicates", std::uint64_t{0})});
   }
-  if (!type.empty() && std::ranges::count(types, type) == 0)
+  if (!type.empty() && !std::ranges::contains(types, type))
     throw rejection(fmt::format("there is no actor type \"{}\": use one of {}", type, join(types, ", ")));
   return indexes;
 }

@@ -98,7 +98,7 @@ std::vector<raft_id> backup_copier::hosts_of(partition_id id, const partition_ma
   std::erase_if(candidates, [&](const member_info& x) { return !placement.hosts(x.id); });
   // Read-only members and new replicas may lag, and a replica that moves away loses its log.
   std::ranges::stable_sort(candidates, {}, [&](const member_info& x) {
-    auto moves = !placement.former.empty() && !(placement.votes(x.id) && std::ranges::count(placement.former, x.id));
+    auto moves = !placement.former.empty() && !(placement.votes(x.id) && std::ranges::contains(placement.former, x.id));
     auto is_source = sources_.contains(id) && sources_.at(id) == x.id;
     return std::tuple{is_suspect(x.id), !is_source, x.read_only || x.role != member_role::voter || moves};
   });
@@ -245,7 +245,7 @@ void backup_copier::copy_last_entries(open_backup& to, partition_id id) {
     if (node == nullptr)
       continue;
     auto response = read_log(to, id, *node, "follow=0");
-    if (std::ranges::count(to.writer.open_partitions(), id) == 0)
+    if (!std::ranges::contains(to.writer.open_partitions(), id))
       return;
     failed.is_gap = true;
     may_have_entries = may_have_entries || (response.status != http_gone && response.status != http_not_found);

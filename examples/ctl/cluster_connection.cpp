@@ -20,7 +20,7 @@ constexpr std::chrono::seconds client_port_timeout{10};
 std::string no_cluster_message(const membership& view, const node_status& node) {
   std::vector<std::string> missing;
   for (const auto& peer : view.peers)
-    if (const auto& member = peer.node; std::ranges::count(node.disconnected, member.id) > 0)
+    if (const auto& member = peer.node; std::ranges::contains(node.disconnected, member.id))
       missing.push_back((member.name.empty() ? "node " + to_string(member.id) : member.name) + " at "
                         + to_string(member.address));
   std::ranges::sort(missing, natural_less);
@@ -189,7 +189,7 @@ bool cluster_connection::awaits_port_of(raft_id id) {
   std::lock_guard lock{mutex_};
   if (!port_deadline_)
     port_deadline_ = now + client_port_timeout;
-  return now < *port_deadline_ && members_.roster.find(id) != nullptr && std::ranges::count(members_.dead, id) == 0;
+  return now < *port_deadline_ && members_.roster.find(id) != nullptr && !std::ranges::contains(members_.dead, id);
 }
 
 failure_or<raft_actor> cluster_connection::node(raft_id id) {
@@ -274,7 +274,7 @@ void cluster_connection::update_members(const membership& view) {
   std::lock_guard lock{mutex_};
   members_ = view;
   for (const auto& member : view.roster.members)
-    if (member.client.port != 0 && std::ranges::find(known_, member.client) == known_.end())
+    if (member.client.port != 0 && !std::ranges::contains(known_, member.client))
       known_.push_back(member.client);
 }
 
@@ -307,7 +307,7 @@ client_actor cluster_connection::start_client() {
   std::lock_guard lock{mutex_};
   settings.random_cluster_id = cluster_id_;
   for (const auto& address : known_)
-    if (std::ranges::count(settings.nodes, address, &client_node::address) == 0)
+    if (!std::ranges::contains(settings.nodes, address, &client_node::address))
       settings.nodes.push_back({.address = address});
   return value_or_exit(spawn_client(system_, std::move(settings)), exit_status::wrong_usage);
 }

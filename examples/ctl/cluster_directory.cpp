@@ -81,7 +81,7 @@ std::vector<std::string> credential_row::values_of(std::string_view prefix) cons
 
 void validate_name(const std::string& what, const std::string& name, std::string_view others, std::size_t size_max) {
   auto is_alphanumeric = [](unsigned char c) { return c < 128 && std::isalnum(c) != 0; };
-  auto is_allowed = [&](char c) { return is_alphanumeric(c) || others.find(c) != std::string_view::npos; };
+  auto is_allowed = [&](char c) { return is_alphanumeric(c) || others.contains(c); };
   if (name.empty() || name.size() > size_max || !is_alphanumeric(name[0]) || !std::ranges::all_of(name, is_allowed))
     throw wrong_usage(what + " is \"" + name + "\", but must have 1 to " + std::to_string(size_max)
                       + " letters, digits and characters of \"" + std::string{others}
@@ -295,7 +295,7 @@ void cluster_directory::revoke(const std::string& name) {
                    row->words.end());
   if (row->words.size() == 2)
     rows.erase(rows.begin() + (row - rows.data()));
-  if (name.find('/') == std::string::npos && !name.starts_with('.')) // the credentials file may contain any name
+  if (!name.contains('/') && !name.starts_with('.')) // the credentials file may contain any name
     removed_.push_back("clients/" + name);
 }
 

@@ -56,7 +56,7 @@ void kill_children() {
     auto process = std::atoi(i->path().filename().c_str());
     std::string state;
     std::ifstream in{i->path() / "status"};
-    if (process > 0 && std::getline(in, state, '\0') && state.find(mark) != std::string::npos)
+    if (process > 0 && std::getline(in, state, '\0') && state.contains(mark))
       ::kill(process, SIGKILL);
   }
 }

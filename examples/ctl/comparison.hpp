@@ -41,7 +41,7 @@ struct digest_comparison {
       return commands;
     for (const auto& node : minority())
       commands.push_back("kommanderctl partition reseed " + node + " " + partition);
-    if (!commands.empty() && std::ranges::count(groups.front(), leader) == 0)
+    if (!commands.empty() && !std::ranges::contains(groups.front(), leader))
       commands.insert(commands.begin(), "kommanderctl partition transfer " + partition + " " + groups.front().front());
     return commands;
   }
@@ -81,7 +81,7 @@ inline std::string majority_caveat(const std::vector<std::string>& largest, cons
     return "No state has a majority";
   auto common = std::ranges::find(all, largest.front(), &state_digests::node)->size;
   for (const auto& each : all)
-    if (each.size > common && std::ranges::count(largest, each.node) == 0)
+    if (each.size > common && !std::ranges::contains(largest, each.node))
       return each.node + " has more data than the majority (" + std::to_string(each.size) + " bytes against "
              + std::to_string(common) + "), and may be the only intact replica";
   return {};

@@ -61,7 +61,7 @@ void apply_config_file(CLI::App& app, const std::string& path) {
   // A token determines the caller's identity, so the file's token must not override a command-line certificate.
   auto has_own_certificate = app.count("--certificate") > 0;
   for (const auto& each : lines) {
-    if (std::ranges::count(names, each.name) == 0) {
+    if (!std::ranges::contains(names, each.name)) {
       auto suggestion = similar_name(each.name, names);
       throw wrong_usage(
         each.rejection("is not an option of this file. ").message

@@ -55,7 +55,7 @@ void add_credential(const options& opts) {
   cluster_directory directory{args, false};
   auto& row = args.renews ? renewed_credential(directory, args) : new_credential(directory, args);
   auto had_token = !row.values_of(token_prefix).empty();
-  auto is_requested = [&](const char* proof) { return std::ranges::count(args.proofs, proof) > 0; };
+  auto is_requested = [&](const char* proof) { return std::ranges::contains(args.proofs, proof); };
   auto gets_token = args.proofs.empty() ? had_token : is_requested("token");
   auto gets_certificate = args.proofs.empty() ? !args.renews || row.accepts_certificate() : is_requested("certificate");
   if (!gets_token && !gets_certificate)

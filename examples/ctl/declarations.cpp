@@ -93,7 +93,7 @@ void require_decimal_numbers(CLI::App& command) {
       text = std::to_string(number);
       return {};
     };
-    if (option->get_type_name().find("UINT") != std::string::npos)
+    if (option->get_type_name().contains("UINT"))
       option->transform(CLI::Validator{normalize, ""});
   }
   for (auto* inner : command.get_subcommands({}))
@@ -678,7 +678,7 @@ private:
 
   /// The file system would take a URL for a relative path, and a backup would succeed on the local disk.
   static std::string reject_url(const std::string& path) {
-    if (path.find("://") == std::string::npos)
+    if (!path.contains("://"))
       return {};
     return path
            + " is a URL, but must be a local directory. Use - instead, and pipe the backup through a tool such as "

@@ -19,7 +19,7 @@ struct seed_address {
 failure_or<std::string> cluster_id_at(cluster_connection& cluster, const endpoint& address) try {
   auto node = cluster.connect_to(address);
   // A failed handshake has the same status as an unreachable node.
-  if (!node && node.error().message.find("the peer's certificate is not accepted") != std::string::npos)
+  if (!node && node.error().message.contains("the peer's certificate is not accepted"))
     return failure{status::unauthorized, node.error().message};
   if (!node)
     return node.error();

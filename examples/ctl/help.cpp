@@ -33,7 +33,7 @@ std::string wrapped(std::string line, const std::string& text, std::size_t inden
 class help_lists {
 public:
   void add(const std::string& heading, std::string name, std::string text) {
-    if (std::ranges::count(headings_, heading) == 0)
+    if (!std::ranges::contains(headings_, heading))
       headings_.push_back(heading);
     if (name.size() + 4 <= names_width_max)
       indent_ = std::max(indent_, name.size() + 4);

@@ -179,7 +179,7 @@ log_hold::log_hold(http_client node) : node_{std::move(node)} {
     auto end = node_.stream("/v1/hold", [&](std::string_view chunk) {
       if (!has_number) {
         text += chunk;
-        has_number = text.find('\n') != std::string::npos;
+        has_number = text.contains('\n');
         if (has_number)
           opened.set_value({200, {}, text.substr(0, text.find('\n')), 0, 0});
       }

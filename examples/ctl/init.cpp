@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint16_t default_raft_port = 4000;
 
 void validate_host(const std::string& what, const std::string& host) {
-  if (!kommander::is_numeric_address(host) || host.find('%') != std::string::npos)
+  if (!kommander::is_numeric_address(host) || host.contains('%'))
     validate_name(what, host, "-.", 253);
 }
 
@@ -26,7 +26,7 @@ planned_node parse_node(const std::string& text) {
   if (node.name.find_first_not_of("0123456789") == std::string::npos)
     throw wrong_usage("the name \"" + node.name + "\" is a number: write n" + node.name);
   if (!kommander::is_numeric_address(node.host)) {
-    auto has_port = node.host.find(':') != std::string::npos && !node.host.ends_with(']');
+    auto has_port = node.host.contains(':') && !node.host.ends_with(']');
     auto address = kommander::parse_endpoint(has_port ? node.host : node.host + ":1");
     if (!address)
       throw wrong_usage(text + ": " + address.error().message);
@@ -79,7 +79,7 @@ void issue_node_certificate(cluster_directory& directory, const planned_node& no
     if (auto at = host.find(placeholder); at != std::string::npos)
       host.replace(at, placeholder.size(), node.name);
     validate_host("a --host-name of " + node.name, host);
-    if (std::ranges::count(hosts, host) == 0)
+    if (!std::ranges::contains(hosts, host))
       hosts.push_back(host);
   }
   directory.write("nodes/" + node.name + "/node", directory.signer().for_node(node.name, hosts), file_mode::group);
@@ -112,7 +112,7 @@ std::vector<planned_node> plan_nodes(cluster_directory& directory, const directo
   std::vector<planned_node> added;
   for (const auto& text : args.nodes) {
     auto node = parse_node(text);
-    if (std::ranges::count(directory.nodes, node.name, &planned_node::name) > 0
+    if (std::ranges::contains(directory.nodes, node.name, &planned_node::name)
         || directory.has("nodes/" + node.name + "/server.conf"))
       throw rejection("two nodes have the name " + node.name + ": give each its own");
     choose_ports(node, directory.nodes, args);
@@ -127,7 +127,7 @@ std::string start_steps(const cluster_directory& directory, const std::vector<pl
   std::string copies, starts, manual_starts;
   for (const auto& node : nodes) {
     auto home = directory.path_of("nodes/" + node.name);
-    auto bracketed = node.host.find(':') != std::string::npos ? "[" + node.host + "]" : node.host;
+    auto bracketed = node.host.contains(':') ? "[" + node.host + "]" : node.host;
     if (is_service(directory, node)) {
       copies += "  scp " + home + "/* root@" + bracketed + ":/etc/kommander/\n";
       starts += "  ssh root@" + node.host + " systemctl enable --now --no-block kommander-server\n";
@@ -293,13 +293,13 @@ void init_cluster(const options& opts) {
   if (tasks > 1 || (changes_ca && !args.nodes.empty()))
     throw wrong_usage("give only one of --add, --renew, --add-ca and "
                       "--remove-old-cas. The last two take no nodes");
-  if (tasks == 0 && args.path.find('@') != std::string::npos && args.path.find('/') == std::string::npos)
+  if (tasks == 0 && args.path.contains('@') && !args.path.contains('/'))
     throw wrong_usage("name the cluster before its nodes: kommanderctl init ledger " + args.path);
   cluster_directory directory{args, tasks == 0};
   if (tasks > 0 && directory.cluster.empty())
     throw rejection(directory.path_of("cluster.json") + " does not exist: name the directory that init created");
   for (const auto& name : args.host_names) {
-    if (std::ranges::count(directory.host_names, name) > 0)
+    if (std::ranges::contains(directory.host_names, name))
       continue;
     if (tasks > 0 && !(args.renews && args.nodes.empty()))
       throw wrong_usage("--host-name " + name

@@ -204,7 +204,7 @@ void remove_node(const options& opts) {
   auto name = is_member ? cluster.name_of(id) : opts.node;
   // A running node requests its own removal, so it knows that it has left.
   auto node = is_member ? cluster.node(id) : failure{status::member_not_found, {}};
-  auto is_down = std::ranges::count(view.dead, id) + std::ranges::count(view.suspects, id) > 0;
+  auto is_down = std::ranges::contains(view.dead, id) || std::ranges::contains(view.suspects, id);
   auto state = !is_member ? " has left or is evicted"
                : node     ? " runs"
                : is_down  ? " is down"

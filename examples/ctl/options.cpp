@@ -146,17 +146,17 @@ private:
     auto names = names_in(*command_);
     if (command_ != &app_) {
       auto suggested = word == "delete" || word == "rm" ? "remove" : word == "ls" ? "list" : similar_name(word, names);
-      return std::ranges::count(names, suggested) > 0 ? word_list{line_with(position_, suggested)}
-                                                      : alias_suggestions(command_positions_.back());
+      return std::ranges::contains(names, suggested) ? word_list{line_with(position_, suggested)}
+                                                     : alias_suggestions(command_positions_.back());
     }
     if (auto found = alias_suggestions(position_); !found.empty())
       return found;
     auto all = names;
     for (const auto* object : commands_of(app_))
       std::ranges::copy(names_in(*object), std::back_inserter(all));
-    auto suggested = std::ranges::count(all, word) > 0 ? word : similar_name(word, all);
-    return std::ranges::count(names, suggested) > 0 ? word_list{line_with(position_, suggested)}
-                                                    : with_objects(suggested);
+    auto suggested = std::ranges::contains(all, word) ? word : similar_name(word, all);
+    return std::ranges::contains(names, suggested) ? word_list{line_with(position_, suggested)}
+                                                   : with_objects(suggested);
   }
 
   void scan_command(const std::string& word) {

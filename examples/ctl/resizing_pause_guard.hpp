@@ -64,7 +64,7 @@ private:
     };
     while (!wait_until(has_finished)) {
       auto report = diagnose(cluster_);
-      if (std::ranges::count(report.findings, kommander::finding_code::operation_stalled, &kommander::finding::code) > 0
+      if (std::ranges::contains(report.findings, kommander::finding_code::operation_stalled, &kommander::finding::code)
           || !report.takes_writes())
         return;
       std::cerr << "waiting for operation " << to_string(id) << std::endl;

@@ -32,7 +32,7 @@ struct survivors {
   [[nodiscard]] bool has_majority() const {
     auto is_majority = [&](const std::vector<raft_id>& voters) {
       auto counts = [&](const surviving_replica& x) {
-        return x.status.votes && !x.status.quarantined && std::ranges::count(without_disks(voters), x.node) > 0;
+        return x.status.votes && !x.status.quarantined && std::ranges::contains(without_disks(voters), x.node);
       };
       return 2 * std::ranges::count_if(replicas, counts) > std::ssize(voters);
     };

@@ -59,7 +59,7 @@ sqlite_statement& sqlite_statement::bind_blob(std::string_view content) {
 }
 
 sqlite_statement& sqlite_statement::bind_text(std::string_view content) {
-  if (!kommander::is_utf8(content) || content.find('\0') != std::string_view::npos)
+  if (!kommander::is_utf8(content) || content.contains('\0'))
     return bind_blob(content);
   const auto* data = content.empty() ? "" : content.data(); // a null pointer would bind null
   file_->require_ok(sqlite3_bind_text64(handle_.get(), ++bound_, data, content.size(), SQLITE_TRANSIENT, SQLITE_UTF8));

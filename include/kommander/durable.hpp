@@ -124,7 +124,7 @@ struct ref {
 
   /// True if the name has 1 to `durable_name_bytes_max` bytes and no NUL. `send` throws for an invalid name.
   [[nodiscard]] bool is_valid() const noexcept {
-    return !name.empty() && name.size() <= durable_name_bytes_max && name.find('\0') == std::string::npos;
+    return !name.empty() && name.size() <= durable_name_bytes_max && !name.contains('\0');
   }
 
   friend auto operator<=>(const ref&, const ref&) = default;

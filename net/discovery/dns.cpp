@@ -119,7 +119,7 @@ private:
 };
 
 failure_or<done> check(const dns_options& options) {
-  if (options.name.empty() || options.name.size() > name_bytes_max || options.name.find('\0') != std::string::npos)
+  if (options.name.empty() || options.name.size() > name_bytes_max || options.name.contains('\0'))
     return invalid_option("dns_options.name", "'" + options.name + "'", "a host name of 1 to 253 characters");
   if (options.port == 0)
     return invalid_option("dns_options.port", "0", "1 to 65535");

@@ -85,8 +85,7 @@ failure_or<std::unique_ptr<multicast_socket>> multicast_socket::open(const multi
     return invalid_argument("multicast_options.group is '" + options.group
                             + "', but must be an address from 224.0.0.0 to 239.255.255.255");
   auto available = list_interfaces();
-  if (!options.interface.empty()
-      && std::ranges::find(available, options.interface, &network_interface::name) == available.end())
+  if (!options.interface.empty() && !std::ranges::contains(available, options.interface, &network_interface::name))
     return invalid_argument(
       "multicast_options.interface is '"
       + options.interface + "', but the active interfaces with multicast and an IPv4 address are: "

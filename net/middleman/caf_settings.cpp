@@ -45,9 +45,7 @@ failure_or<done> check_network_settings(const caf::actor_system_config& config) 
   auto get = [&](const std::string& name, auto fallback) {
     return caf::get_or(config, qualified("middleman." + name), fallback);
   };
-  auto is_testing = [&](const std::string& name) {
-    return text_of_setting(config, name).find("testing") != std::string::npos;
-  };
+  auto is_testing = [&](const std::string& name) { return text_of_setting(config, name).contains("testing"); };
   auto heartbeat = get("heartbeat-interval", defaults::heartbeat_interval);
   auto timeout = get("connection-timeout", defaults::connection_timeout);
   auto has_timeout = heartbeat > 0s && (timeout > 0s || cafx::major_version >= 1); // CAF 1.x takes 0 literally

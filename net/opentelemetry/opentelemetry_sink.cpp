@@ -62,7 +62,7 @@ void copy_span(const trace_span& from, otel::sdk::trace::Recordable& to) {
   if (from.is_truncated)
     to.SetAttribute("kommander.truncated", true);
   constexpr std::string_view ordinary[] = {"success", "accepted", "not_yet", "rejected", "workflow_failed"};
-  if (std::ranges::count(ordinary, from.outcome) == 0)
+  if (!std::ranges::contains(ordinary, from.outcome))
     to.SetStatus(StatusCode::kError, from.outcome);
 }
 

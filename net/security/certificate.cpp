@@ -16,7 +16,6 @@ constexpr std::string_view node_prefix = "kommander:node:";
 constexpr std::string_view name_prefix = "kommander:name:";
 constexpr std::string_view client_uri = "kommander:client";
 constexpr std::size_t subject_bytes_max = 200;
-constexpr auto npos = std::string_view::npos;
 
 std::string subject_of(const X509& certificate) {
   bio_ptr out{BIO_new(BIO_s_mem())};
@@ -36,7 +35,7 @@ std::string common_name_of(const X509& certificate) {
   auto size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, position)));
   auto name = size > 0 ? std::string(reinterpret_cast<char*>(text), static_cast<std::size_t>(size)) : std::string{};
   OPENSSL_free(text);
-  return name.find('\0') == npos ? name : std::string{};
+  return name.contains('\0') ? std::string{} : name;
 }
 
 /// Truncates a string from a certificate and masks unprintable characters.
@@ -55,7 +54,7 @@ raft_id parse_node(std::string_view text) {
 
 /// Returns the id of a named node, or 0 if the name would need escaping in a URI.
 raft_id parse_node_name(std::string_view name) {
-  auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || std::string_view{"-._~"}.find(c) != npos; };
+  auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || std::string_view{"-._~"}.contains(c); };
   return !name.empty() && std::ranges::all_of(name, is_plain) ? derive_node_id(std::string{name}) : raft_id{};
 }
 

@@ -196,7 +196,7 @@ std::string tls_context::check_replacement(const tls_context& previous, bool mut
     return "it names " + named(own_name_) + ", but the previous one names " + named(before);
   // Further names, such as a load balancer's, may be shared by all nodes, and so say nothing about this one's address.
   if (!before.client && rules_.pins.empty() && !before.hosts.empty()
-      && std::ranges::count(own_name_.hosts, before.hosts.front()) == 0)
+      && !std::ranges::contains(own_name_.hosts, before.hosts.front()))
     return "it lacks the first address or host name of the previous one: a node at another address needs a restart";
   for (auto purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     auto is_needed = purpose == X509_PURPOSE_SSL_SERVER ? !before.client : mutual;
@@ -321,7 +321,7 @@ failure_or<done> tls_context::load_private_key(const std::string& file, const tl
   private_key_ptr key{bundle ? bundle->key.release()
                       : in   ? PEM_read_bio_PrivateKey(in.get(), nullptr, password_callback, &password)
                              : nullptr};
-  if (!key && (bundle || files.private_key.find("ENCRYPTED") != std::string::npos))
+  if (!key && (bundle || files.private_key.contains("ENCRYPTED")))
     return bad_file("private_key_file", file, password_problem(files));
   if (!key)
     return bad_file("private_key_file", file, "has no private key in PEM: " + take_openssl_reason());

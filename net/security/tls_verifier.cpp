@@ -9,7 +9,7 @@ namespace kommander::net {
 failure_or<done> expect_host(const tls_rules& rules, X509_VERIFY_PARAM& parameters, const std::string& host) {
   if (rules.insecure || !rules.pins.empty())
     return done{};
-  if (host.empty() || host.find('\0') != std::string::npos) // OpenSSL would accept any host
+  if (host.empty() || host.contains('\0')) // OpenSSL would accept any host
     return failure{status::errored, "TLS: the dialed host has no name to check"};
   X509_VERIFY_PARAM_set_hostflags(&parameters,
                                   X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);

@@ -27,7 +27,7 @@ bool has_record(action what) noexcept {
 
 bool is_known_action(std::uint8_t tag) noexcept {
   constexpr std::string_view known{"egbsckmtlhd"};
-  return tag == 'e' || std::ranges::find(known, static_cast<char>(tag)) != known.end();
+  return tag == 'e' || std::ranges::contains(known, static_cast<char>(tag));
 }
 
 } // namespace

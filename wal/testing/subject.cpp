@@ -201,15 +201,13 @@ void subject::expect_unreadable(std::uint64_t partition, std::uint64_t first, st
   auto found = log_->read(partition_id{partition}, log_index{first}, log_index{last}, SIZE_MAX);
   expect(!found.ok(), "a read of " + range + " succeeded");
   expect(found.error().code == code, "a read of " + range + " has a wrong status");
-  expect(found.error().message.find(part) != std::string::npos,
-         "the error does not contain \"" + part + "\": " + found.error().message);
+  expect(found.error().message.contains(part), "the error does not contain \"" + part + "\": " + found.error().message);
 }
 
 void subject::expect_rejected(const failure_or<done>& call, status code, const std::string& part) {
   expect(!call.ok(), "an invalid call succeeded");
   expect(call.error().code == code, "rejected with a wrong status: " + call.error().message);
-  expect(call.error().message.find(part) != std::string::npos,
-         "the error does not contain \"" + part + "\": " + call.error().message);
+  expect(call.error().message.contains(part), "the error does not contain \"" + part + "\": " + call.error().message);
 }
 
 } // namespace kommander::conformance

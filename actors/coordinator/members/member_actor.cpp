@@ -491,7 +491,7 @@ private:
   // -- responses ------------------------------------------------------------------------------------------------------
 
   void respond_to_waiters() {
-    auto leaves = [this] { return std::ranges::count(waiters_, wait_kind::left, &waiter::what) > 0; };
+    auto leaves = [this] { return std::ranges::contains(waiters_, wait_kind::left, &waiter::what); };
     auto was_leaving = leaves();
     std::erase_if(waiters_, [this](waiter& caller) {
       auto response = response_for(caller);

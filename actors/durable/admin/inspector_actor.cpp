@@ -419,7 +419,7 @@ private:
         return finish(found.error());
       // A type without rows may be a typo, or may belong to a newer release.
       if (auto known = (*found)->types(); message.after.empty() && !message.type.empty() && (*found)->rows().empty()
-                                          && std::ranges::count(known, message.type) == 0)
+                                          && !std::ranges::contains(known, message.type))
         return finish(unknown_type_error(message.type, known));
       finish(make_page(**found));
     };

@@ -344,7 +344,7 @@ private:
   json number_for(const shape& type, const json& value) const {
     auto as_signed = parse_integer<std::int64_t>(value);
     auto bits = as_signed ? static_cast<std::uint64_t>(*as_signed) : parse_integer<std::uint64_t>(value);
-    if (bits && (type.enumerators.empty() || std::ranges::count(type.enumerators, *bits, &shape::enumerator::bits) > 0))
+    if (bits && (type.enumerators.empty() || std::ranges::contains(type.enumerators, *bits, &shape::enumerator::bits)))
       return value;
     for (const auto& each : type.enumerators)
       if (value == each.name)
@@ -628,7 +628,7 @@ private:
 
   json make_struct(const shape& type) {
     auto result = schema_of_type("object");
-    if (std::ranges::count(nesting_stack_, &type) == 0 && ++expanded_structs_ <= expanded_structs_max) {
+    if (!std::ranges::contains(nesting_stack_, &type) && ++expanded_structs_ <= expanded_structs_max) {
       nesting_stack_.push_back(&type);
       result = make_fields(type, is_response_);
       nesting_stack_.pop_back();

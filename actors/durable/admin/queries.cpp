@@ -294,7 +294,7 @@ failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_
   auto fingerprint = std::string_view{*content}.substr(resolution.row.size());
   resolution.fingerprint = detail::take_ordered_number(fingerprint);
   auto name = parse_name(resolution.row);
-  if (!name || std::ranges::count(problem_row_kinds, name->kind) == 0)
+  if (!name || !std::ranges::contains(problem_row_kinds, name->kind))
     return error;
   return resolution;
 }

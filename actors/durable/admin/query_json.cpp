@@ -100,7 +100,7 @@ json_query parse_query(const detail::index_declaration& index, std::string_view 
   auto request = query_document::parse(value_or_throw_failure(canonical_json(body.empty() ? "{}" : body)));
   require_in_query(request.is_object(), "the query", request, "an object");
   for (const auto& member : request.items())
-    if (std::ranges::count(query_members, member.key()) == 0)
+    if (!std::ranges::contains(query_members, member.key()))
       throw invalid_argument(
         fmt::format("a query has no field \"{}\": use {}", member.key().substr(0, 60), join_with(query_members, ", ")));
   auto limit = request.value("limit", query_document(std::uint64_t{page_options{}.limit}));

@@ -26,7 +26,7 @@ failure client_stopped_error() {
 
 /// True if a node of an earlier release could not decode a bundle or an item. These texts are those of release 0.10.
 bool is_from_old_release(const failure& error) {
-  auto mentions = [&](std::string_view text) { return error.message.find(text) != std::string::npos; };
+  auto mentions = [&](std::string_view text) { return error.message.contains(text); };
   if (error.code == status::invalid_argument)
     return mentions("cannot decode request_batch") && mentions("this release knows only");
   // A client port takes a batch that it cannot decode for raw access, which a batcher never asks for.

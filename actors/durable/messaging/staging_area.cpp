@@ -56,7 +56,7 @@ void staging_area::write(update& added, commit_batch& to) {
 
 std::string staging_area::choose_name(const std::string& prefix, const commit_batch& batch) {
   for (const auto& removed : batch.spills)
-    if (removed.row.name.starts_with(prefix) && std::ranges::count(batch.staged, removed.row, &staging_write::row) == 0)
+    if (removed.row.name.starts_with(prefix) && !std::ranges::contains(batch.staged, removed.row, &staging_write::row))
       return removed.row.name;
   for (const auto& [name, users] : name_users_)
     if (users == 0 && name.starts_with(prefix))

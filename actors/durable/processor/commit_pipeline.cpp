@@ -107,7 +107,7 @@ void commit_pipeline::on_last_batch_read(std::uint64_t id) {
   auto own_id = std::get<opening>(phase_).id;
   if (id == own_id)
     return finish_opening();
-  if (std::ranges::count(in_flight_, id, &pending_batch::id) != 0)
+  if (std::ranges::contains(in_flight_, id, &pending_batch::id))
     while (last_applied_ != id)
       commit_oldest();
   if (last_applied_ && last_applied_ != id) {

@@ -115,7 +115,7 @@ private:
     if (auto moved = std::ranges::find(now, before[at].name, &schema_member::name); moved != now.end())
       return fmt::format("is now field {} with the type {}: restore the order, and add new fields at the end",
                          moved - now.begin() + 1, moved->type);
-    if (at >= now.size() || std::ranges::count(before, now[at].name, &schema_member::name) > 0)
+    if (at >= now.size() || std::ranges::contains(before, now[at].name, &schema_member::name))
       return "is now missing: keep it in its place, as a kommander::retired<T> if it is no longer used";
     return fmt::format("that is now {0} with the type {1}: restore it and add new fields at the end, or declare a "
                        "rename with KOMMANDER_RENAMED({2}, {0} was {3})",
@@ -130,7 +130,7 @@ private:
                              "the end",
                              owner, name, number, found->type));
       auto takes_over = [&, &taken = number](const auto& x) {
-        return x.type == taken && std::ranges::count(before, x) == 0;
+        return x.type == taken && !std::ranges::contains(before, x);
       };
       if (found == now.end() && (!is_client_ || std::ranges::any_of(now, takes_over)))
         conflict(fmt::format("{0}::{1} is stored as {2}, but is now missing: keep it, or declare a rename with "
@@ -182,7 +182,7 @@ private:
     auto holds = [this](const std::string& part) { return starts_at_zero(part); };
     if (auto found = release_.sections.find(text); found != release_.sections.end()) {
       if (text.starts_with("enum "))
-        return std::ranges::count(found->second, "0", &schema_member::type) > 0;
+        return std::ranges::contains(found->second, "0", &schema_member::type);
       return std::ranges::all_of(found->second, holds, &schema_member::type);
     }
     type_expression type{text};
@@ -226,7 +226,7 @@ struct section_copier {
 } // namespace
 
 failure_or<catalog> accept(const catalog& current, const schema& release, std::vector<std::string>* warnings) {
-  if (std::ranges::count(current.accepted, fingerprint(release)) > 0)
+  if (std::ranges::contains(current.accepted, fingerprint(release)))
     return current;
   catalog next{{release.sections}, current.accepted};
   schema_comparison comparison{current.known, release, false};

@@ -36,7 +36,7 @@ std::vector<resolved_field> resolve_fields(const detail::index_declaration& inde
   std::vector<resolved_field> fields;
   std::istringstream list{names};
   for (std::string name; std::getline(list, name, ',');) {
-    if (std::ranges::count(fields, name, &resolved_field::name) > 0)
+    if (std::ranges::contains(fields, name, &resolved_field::name))
       throw invalid_argument(
         fmt::format("the index {}.{} names {} twice: list each field once", index.type, index.name, name));
     fields.push_back(resolve_field(index, name));

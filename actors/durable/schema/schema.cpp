@@ -35,7 +35,7 @@ void undo_renames(const shape& type, std::vector<schema_member>& members) {
   for (std::string each; std::getline(all >> std::ws, each, ',');) {
     std::string now, was, before, more;
     std::istringstream{each} >> now >> was >> before >> more;
-    if (was != "was" || before.empty() || !more.empty() || std::ranges::count(members, now, &schema_member::name) == 0
+    if (was != "was" || before.empty() || !more.empty() || !std::ranges::contains(members, now, &schema_member::name)
         || !former.emplace(now, before).second)
       throw invalid_argument("KOMMANDER_RENAMED of " + std::string{type.name} + " has \"" + each
                              + "\": write \"new_name was first_name\", once for each renamed member");

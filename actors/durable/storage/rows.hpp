@@ -58,7 +58,7 @@ inline row_kind kind_of(std::string_view name) noexcept {
 inline constexpr std::array index_row_kinds{row_kind::index_entry, row_kind::claim, row_kind::duplicate};
 
 inline bool is_index_row(std::string_view name) noexcept {
-  return std::ranges::count(index_row_kinds, kind_of(name)) > 0;
+  return std::ranges::contains(index_row_kinds, kind_of(name));
 }
 
 inline bool is_staging_row(std::string_view name) noexcept {

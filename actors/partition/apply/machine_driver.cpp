@@ -84,7 +84,7 @@ std::string machine_driver::text_of(const caf::error& reason) const {
 // -- entries --------------------------------------------------------------------------------------------------------
 
 void machine_driver::on_committed(const std::vector<entry>& committed, std::uint64_t weight) {
-  if (halt_ && !replica_.core().is_leader() && std::ranges::count(committed, entry_kind::command, &entry::kind) > 0)
+  if (halt_ && !replica_.core().is_leader() && std::ranges::contains(committed, entry_kind::command, &entry::kind))
     reset_transfer_backoff();
   unapplied_bytes_ = delivery.waiting() > 0 ? unapplied_bytes_ + weight : weight;
   if (halt_ && unapplied_bytes_ > halted_backlog_bytes_max)

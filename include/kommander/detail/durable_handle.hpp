@@ -146,7 +146,7 @@ std::conditional_t<std::is_void_v<Response>, done, Response> only_response(cafx:
 
 template <class Handle, class Message>
 auto handle_response_type() {
-  if constexpr (!is_durable_handle<Handle>) { // Clang 19 also instantiates the overload that it will not choose
+  if constexpr (!is_durable_handle<Handle>) { // Clang also instantiates the overload that it will not choose
     return std::type_identity<done>{};
   } else if constexpr (cafx::accepts<Handle, Message>) {
     return std::type_identity<decltype(detail::only_response(

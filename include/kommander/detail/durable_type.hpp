@@ -183,7 +183,7 @@ void put_ordered(std::string& out, const Key& key) {
   if constexpr (plain_integer<Key>) {
     put_ordered_number(out, static_cast<std::uint64_t>(key) ^ (std::is_signed_v<Key> ? sign_bit : 0));
   } else if constexpr (fixed_enum<Key>) {
-    detail::put_ordered(out, static_cast<std::underlying_type_t<Key>>(key));
+    detail::put_ordered(out, std::to_underlying(key));
   } else if constexpr (is_instance<Key, std::chrono::duration>) {
     detail::put_ordered(out, key.count());
   } else if constexpr (is_system_time<Key>) {

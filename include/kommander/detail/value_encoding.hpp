@@ -235,8 +235,7 @@ void require_listed([[maybe_unused]] T value) {
   if constexpr (!declared_enum<T>)
     static_cast<void>(check_undeclared_enum<T>{});
   else if (!kommander_is_listed(fields_of<T>{}, value))
-    throw_unlisted_number(kommander_enum_name(fields_of<T>{}),
-                          std::to_string(+static_cast<std::underlying_type_t<T>>(value)));
+    throw_unlisted_number(kommander_enum_name(fields_of<T>{}), std::to_string(+std::to_underlying(value)));
 }
 
 class value_writer {
@@ -292,7 +291,7 @@ void put_value(value_writer& out, const T& value) {
   } else if constexpr (std::is_enum_v<T>) {
     if (!out.takes_any_number)
       detail::require_listed(value);
-    detail::put_value(out, static_cast<std::underlying_type_t<T>>(value));
+    detail::put_value(out, std::to_underlying(value));
   } else if constexpr (std::is_same_v<T, std::string>) {
     out.put_text(value);
   } else if constexpr (std::is_same_v<T, bytes>) {

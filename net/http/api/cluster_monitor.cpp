@@ -231,7 +231,7 @@ json collect_audit_lines(const node_access& node) {
   sort_by_name(members.roster);
   std::vector<raft_id> targets{members.self.id};
   for (const auto& member : members.roster.members)
-    if (member.id != members.self.id && std::ranges::count(members.dead, member.id) == 0)
+    if (member.id != members.self.id && !std::ranges::contains(members.dead, member.id))
       targets.push_back(member.id);
   auto statuses = node.ask_all(targets, {.partitions = {system_partition}, .with_audit = true}, member_timeout);
   return json_of([&](json_object& out) { describe_audit(out, members.roster, statuses); },

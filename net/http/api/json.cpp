@@ -102,8 +102,7 @@ request_body::request_body(std::string_view text, std::string_view fields) {
   if (!content_.is_object())
     throw bad_input("the body must be a JSON object, for example {}");
   for (const auto& [name, value] : content_.items())
-    if ((" " + std::string{fields} + " ").find(" " + name + " ") == std::string::npos
-        || name.find(' ') != std::string::npos || name.empty())
+    if (!(" " + std::string{fields} + " ").contains(" " + name + " ") || name.contains(' ') || name.empty())
       throw bad_input("the field " + quoted_name(name) + " is unknown; this request has "
                       + (fields.empty() ? std::string{"no fields"} : "these: " + std::string{fields}));
 }

@@ -72,7 +72,7 @@ blocking_pool* pool_for(http_pools& pools, handler_kind kind, const http_request
 
 json responses_of(const builtin_route& route) {
   auto describe_response = [](const char* text, std::string_view type) {
-    auto is_media = type.find('/') != std::string_view::npos;
+    auto is_media = type.contains('/');
     json result{{"description", text}};
     result["content"][is_media ? std::string{type} : "application/json"]["schema"] =
       schema_of(is_media ? "text" : type);
@@ -116,9 +116,9 @@ served_route to_served_route(const builtin_route& builtin, const http_services* 
                    [&builtin, names, services](http_request request, const reply_ptr& reply) {
                      serve(builtin, names, *services, std::move(request), reply);
                    }};
-  if (builtin.fields.find("payload") != std::string_view::npos)
+  if (builtin.fields.contains("payload"))
     route.body_bytes_max = config.payload_bytes_max / 3 * 4 + body_slack_bytes;
-  if (builtin.fields.find("positions") != std::string_view::npos)
+  if (builtin.fields.contains("positions"))
     route.body_bytes_max = positions_bytes_max;
   route.is_audited = builtin.kind == handler_kind::copy && !builtin.is_periodic;
   route.allows_backup = builtin.allows_backup;

@@ -42,7 +42,7 @@ json schema_of_object(std::string_view notation) {
 json schema_of(std::string_view notation) {
   static const std::map<std::string_view, const char*> types{
     {"text", "string"}, {"number", "integer"}, {"real", "number"}, {"flag", "boolean"}, {"object", "object"}};
-  if (notation.find(':') != std::string_view::npos)
+  if (notation.contains(':'))
     return schema_of_object(notation);
   if (notation.ends_with('?')) {
     auto result = schema_of(notation.substr(0, notation.size() - 1));

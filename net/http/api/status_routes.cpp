@@ -108,7 +108,7 @@ api_response show_status(const http_services& services, const api_request& reque
 
 auto member_objects(const membership& members) {
   return objects(members.roster.members, [&members](json_object& out, const member_info& x) {
-    auto is_in = [&](const std::vector<raft_id>& nodes) { return std::ranges::count(nodes, x.id) > 0; };
+    auto is_in = [&](const std::vector<raft_id>& nodes) { return std::ranges::contains(nodes, x.id); };
     describe(out, x, members, is_in(members.dead) ? "dead" : is_in(members.suspects) ? "suspect" : "alive");
   });
 }
@@ -240,7 +240,7 @@ admin_action parse_action(const api_request& request) {
     throw bad_input("action is \"" + name + "\", but must be one of "
                     + join_with(action_specs, ", ", &action_spec::name));
   auto has = [all = " " + std::string{spec->parameters} + " "](const std::string& word) {
-    return all.find(" " + word + " ") != std::string::npos;
+    return all.contains(" " + word + " ");
   };
   for (std::string each : {"member", "partition", "source", "factor", "operation"})
     if (request.query.contains(each) != has(each) && !has(each + "?"))

@@ -116,7 +116,7 @@ parsed_path parse_path(const std::string& path) {
     auto is_rest = is_placeholder && part.ends_with("...}");
     auto name = is_placeholder ? part.substr(1, part.size() - (is_rest ? 5 : 2)) : part;
     if (!is_plain(name) || result.parts.back() == rest_of_path
-        || (is_placeholder && (name.empty() || std::ranges::count(result.names, name) > 0)))
+        || (is_placeholder && (name.empty() || std::ranges::contains(result.names, name))))
       throw std::invalid_argument{"its path has the part \"" + part
                                   + "\", but a part is plain text, or {name} with a new name, or at the end {name...}"};
     if (is_placeholder)
@@ -130,7 +130,7 @@ parsed_path parse_path(const std::string& path) {
 
 void check_route(const http_route& route) {
   constexpr std::string_view methods[] = {"GET", "POST", "PUT", "PATCH", "DELETE"};
-  if (std::ranges::count(methods, route.method) == 0)
+  if (!std::ranges::contains(methods, route.method))
     throw std::invalid_argument{"its method must be GET, POST, PUT, PATCH or DELETE"};
   if (route.method != "GET" && route.permission == access_level::monitor)
     throw std::invalid_argument{"its permission is monitor, which allows only GET: set read, write or administer"};
@@ -256,7 +256,7 @@ const route_table::row& route_table::find(request_head& head) const {
         head.request.path = std::move(*values);
         return each;
       }
-      if (others.find(method) == std::string::npos) // several routes may match
+      if (!others.contains(method)) // several routes may match
         others += (others.empty() ? "" : ", ") + method;
     }
   if (!others.empty())

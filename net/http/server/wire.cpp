@@ -62,7 +62,7 @@ std::string to_lower_case(beast::string_view text) {
 
 http_failure head_parse_error(const beast::error_code& error, std::string_view head) {
   auto line = head.substr(0, head.find("\r\n"));
-  if (error == http::error::bad_version && line.find(" HTTP/") != std::string_view::npos)
+  if (error == http::error::bad_version && line.contains(" HTTP/"))
     return bad_input("the version of HTTP must be 1.1 or 1.0", 505);
   if (error == http::error::bad_content_length)
     return bad_input("Content-Length must be one number below 2^64, and excludes Transfer-Encoding");
@@ -74,13 +74,13 @@ void read_request_line(const beast_parser::value_type& from, request_head& to) {
   constexpr std::string_view methods[] = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"};
   to.request.method.assign(from.method_string().data(), from.method_string().size());
   to.target.assign(from.target().data(), from.target().size());
-  if (std::ranges::count(methods, to.request.method) == 0)
+  if (!std::ranges::contains(methods, to.request.method))
     throw bad_input("the method must be GET, HEAD, POST, PUT, PATCH or DELETE", 405);
   if (to.target.size() > target_bytes_max)
     throw bad_input("the target has " + std::to_string(to.target.size()) + " bytes, and at most "
                       + std::to_string(target_bytes_max) + " are allowed",
                     414);
-  if (!to.target.starts_with('/') || to.target.find('#') != std::string::npos)
+  if (!to.target.starts_with('/') || to.target.contains('#'))
     throw bad_input("the target must begin with / and have no #");
   to.framing = {to.request.method != "HEAD", from.version() == 11, from.keep_alive()};
 }
@@ -88,7 +88,7 @@ void read_request_line(const beast_parser::value_type& from, request_head& to) {
 void read_headers(const beast_parser::value_type& from, request_head& to) {
   for (const auto& field : from) {
     auto [at, is_new] = to.request.headers.try_emplace(to_lower_case(field.name_string()));
-    if (!is_new && std::ranges::count(non_repeatable_headers, at->first) > 0)
+    if (!is_new && std::ranges::contains(non_repeatable_headers, at->first))
       throw bad_input("the header " + at->first + " appears twice");
     at->second.append(is_new ? "" : ", ").append(field.value().data(), field.value().size());
   }
@@ -139,7 +139,7 @@ std::optional<request_head> request_reader::read_head(std::string& input) {
   if (end == std::string_view::npos)
     return std::nullopt;
   head = head.substr(0, end + 4);
-  if (head.find("\n ") != std::string_view::npos || head.find("\n\t") != std::string_view::npos)
+  if (head.contains("\n ") || head.contains("\n\t"))
     throw bad_input(
       "a line of the head begins with whitespace: write each header in one line"); // RFC 9112, section 5.2
   if (std::cmp_greater(std::count(head.begin(), head.end(), '\n'), headers_max + 2))

@@ -164,7 +164,7 @@ bool inspect(Inspector& f, bytes& x) {
 template <class Inspector, class Enum>
 requires std::is_enum_v<Enum>
 bool inspect(Inspector& f, Enum& x) {
-  auto number = static_cast<std::underlying_type_t<Enum>>(x);
+  auto number = std::to_underlying(x);
   if (!f.apply(number))
     return false;
   if constexpr (Inspector::is_loading)
