@@ -6,6 +6,8 @@
 #include "net/codec/frame.hpp"
 #include "tests/unit/caf/host.hpp"
 
+#include <atomic>
+
 #include <caf/io/all.hpp>
 
 #define CAF_SUITE own_types
@@ -35,6 +37,20 @@ CAF_TEST(type ids never change) {
   CAF_CHECK_EQUAL(caf::type_id<membership_result>::value, 20'031u);
   CAF_CHECK_EQUAL(caf::type_id<frame>::value, 20'900u);
   CAF_CHECK_EQUAL(caf::type_id<my_app::greeting>::value, caf::first_custom_type_id);
+}
+
+CAF_TEST(an application spawns functions without arguments) {
+  std::atomic<int> calls = 0;
+  {
+    app_config config;
+    caf::actor_system system{config}; // its destructor waits for the actors
+    auto count = [&] { return caf::behavior{[&](int) { ++calls; }}; };
+    system.spawn([&] { ++calls; });
+    system.spawn([&](caf::event_based_actor*) { ++calls; });
+    caf::anon_send(system.spawn(count), 1);
+    caf::anon_send(system.spawn([count](caf::event_based_actor*) { return count(); }), 1);
+  }
+  CAF_CHECK_EQUAL(calls.load(), 4);
 }
 
 CAF_TEST(two systems exchange messages of the application and of the library) {

@@ -12,6 +12,7 @@
 #include "kommander/detail/caf/guarded_handlers.hpp"
 #include "kommander/detail/caf/inspect.hpp"
 #include "kommander/detail/caf/messages_v0_17.hpp"
+#include "kommander/detail/caf/spawn_v0_17.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander::cafx {
