@@ -240,7 +240,7 @@ CAF_TEST(a trace does not leak within a batch and its id is in the history) {
   CAF_CHECK_EQUAL(at.tree(), "ann.pass(bob.add())");
   std::vector<std::string> ids;
   for (const auto& [name, each] : at.rows.all)
-    if (parse_name(name)->kind == row_kind::history)
+    if (kind_of(name) == row_kind::history)
       ids.push_back(must(decode<history_entry>(each.value)).trace_id);
   CAF_CHECK_EQUAL(ids, (std::vector<std::string>{trace_id, "", "", "", trace_id, ""}));
 }
