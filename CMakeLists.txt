@@ -96,15 +96,13 @@ endif()
 
 # These flags apply only to our own code. CAF binds null references on purpose, hence no `null` check. Everything is
 # compiled as PIC with the same flags, so that all targets share one precompiled header, and the static and shared
-# libraries share their objects. -O3 costs compile time and gains nothing here. Some warnings are off because GCC 12
-# reports false overflows and overlaps in std::string, and because files in a unity build may use types from their
-# anonymous namespaces as members.
+# libraries share their objects. -O3 costs compile time and gains nothing here.
 add_library(kommander_flags INTERFACE)
 target_compile_options(kommander_flags INTERFACE -fPIC -fno-semantic-interposition -ffunction-sections $<$<CONFIG:Release>:-O2>
                        -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor $<$<BOOL:${KOMMANDER_WERROR}>:-Werror>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(kommander_flags INTERFACE -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds
-                         -Wno-maybe-uninitialized -Wno-subobject-linkage)
+  # Files in a unity build may use types from their anonymous namespaces as members.
+  target_compile_options(kommander_flags INTERFACE -Wno-subobject-linkage)
   # Run GCC's garbage collector only above 512 MiB.
   target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
