@@ -11,6 +11,9 @@ if(KOMMANDER_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER
       env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${KOMMANDER_CCACHE}")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # ccache guesses from the file name, which fails for a script named c++
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_COMPILERTYPE=gcc)
+  endif()
   # GCC recognizes a precompiled file with `#pragma once` by its bytes, comments included. So ccache must compare these files.
   set(kommander_header_launcher env CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ${CMAKE_CXX_COMPILER_LAUNCHER})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
