@@ -119,13 +119,18 @@ configure() {
   else
     case ${1%-caf1} in dev | sanitize | races | fuzz) compiler=$(clang_with_current_library) ;; esac
   fi
-  if ! (cd "$root" && preset=$1 && shift && cmake --preset "${preset%-caf1}" -B "build/$preset" \
-    ${compiler:+"-DCMAKE_CXX_COMPILER=$compiler"} ${KOMMANDER_WERROR:+"-DKOMMANDER_WERROR=$KOMMANDER_WERROR"} "$@") >"$log" 2>&1; then
+  is_configured=yes
+  (cd "$root" && preset=$1 && shift && cmake --preset "${preset%-caf1}" -B "build/$preset" \
+    ${compiler:+"-DCMAKE_CXX_COMPILER=$compiler"} ${KOMMANDER_WERROR:+"-DKOMMANDER_WERROR=$KOMMANDER_WERROR"} "$@") >"$log" 2>&1 \
+    || is_configured=
+  # When the compiler has changed, CMake finishes with the previous one, which may be too old. It then deletes its cache,
+  # and with it the other settings of the preset.
+  if grep -q 'require your cache to be deleted' "$log"; then
+    configure "$@"
+  elif [ -z "$is_configured" ]; then
     tail -n 40 "$log" >&2
     die "Configuring failed; the whole output is in build/$1/configure.log."
   fi
-  # When the compiler has changed, CMake deletes its cache, and with it the other settings of the preset.
-  ! grep -q 'require your cache to be deleted' "$log" || configure "$@"
 }
 
 # build <preset> <target>...: shows Ninja's progress. Runs one job per CPU, because with Ninja's extra job the compilers

@@ -1,0 +1,1 @@
+kommander_tests(toolchain SOURCES toolchain_test.cpp LINK kommander_flags READS_CHECKOUT)
