@@ -98,6 +98,8 @@ public:
     for (std::uint64_t seed = 0; seed < 3; ++seed)
       threads_.push_back(std::async(std::launch::async, [this, seed] {
         for (std::mt19937_64 random{seed}; !stops_; std::this_thread::sleep_for(2ms)) {
+          if (transfers_ >= transfers_max_)
+            continue;
           auto from = bank_.actor<bank::account>(std::to_string(random() % bank_accounts));
           bank::transfer order{std::to_string(random() % bank_accounts), static_cast<std::int64_t>(1 + random() % 9)};
           auto id = std::to_string(++reservations_);
@@ -109,7 +111,13 @@ public:
       }));
   }
 
+  /// Pauses the load after this many further transfers, until `await_transfers`.
+  void pause_after(std::uint64_t transfers) {
+    transfers_max_ = transfers_ + transfers;
+  }
+
   void await_transfers() {
+    transfers_max_ = UINT64_MAX;
     CAF_REQUIRE(eventually([&, wanted = transfers_ + 60] { return transfers_ >= wanted; }));
   }
 
@@ -147,6 +155,7 @@ private:
   durable_client bank_;
   std::atomic<bool> stops_{false};
   std::atomic<std::uint64_t> transfers_{0};
+  std::atomic<std::uint64_t> transfers_max_{UINT64_MAX};
   std::atomic<std::uint64_t> reservations_{0};
   std::vector<std::future<void>> threads_;
 };
@@ -263,6 +272,7 @@ CAF_TEST(a salvage has the exact total after each pair of lost disks) {
         load.await_transfers();
         servers.kill(one);
         servers.kill(other);
+        load.pause_after(200); // otherwise a slow round lengthens the logs, which slows down the next one
         auto backup = "backup=" + servers.scratch() / ("salvage-" + std::to_string(10 * one + other));
         auto output =
           run_script(servers, backup + "\n" + handbook_block("recovery-salvage"), 0, other_than(one, other));
