@@ -2,6 +2,10 @@
 #define CAF_SUITE checks
 #include <caf/test/unit_test.hpp>
 
+#include <filesystem>
+
+#include "tests/support/shell.hpp"
+
 namespace {
 
 /// Stands for a result whose accessor returns a reference. The value is elsewhere, so it can be read afterwards.
@@ -24,4 +28,20 @@ CAF_TEST(the temporaries of an operand outlive its comparison) {
   CAF_CHECK_EQUAL(true, temporary{}.value());
   CAF_REQUIRE_EQUAL(temporary{}.value(), true);
   CAF_CHECK(!temporary::is_alive);
+}
+
+// Only the next test runs this sample, by its name.
+CAF_TEST_DISABLED(sample with false comparisons) {
+  CAF_CHECK_EQUAL(1, 2);
+  CAF_REQUIRE_EQUAL(3, 4);
+  CAF_CHECK_EQUAL(5, 6);
+}
+
+CAF_TEST(a false check fails its test and a false requirement ends it) {
+  auto program = std::filesystem::read_symlink("/proc/self/exe").string();
+  auto result = kommander::test::run_shell("'" + program + "' -n -v 4 -t 'sample with false comparisons'");
+  CAF_CHECK(result.status != 0);
+  CAF_CHECK(result.says("(1 !! 2)"));
+  CAF_CHECK(result.says("(3 !! 4)"));
+  CAF_CHECK(!result.says("(5 !! 6)"));
 }
