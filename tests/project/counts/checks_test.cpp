@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include <filesystem>
+#include <string>
 
 #include "tests/support/shell.hpp"
 
@@ -30,18 +31,18 @@ CAF_TEST(the temporaries of an operand outlive its comparison) {
   CAF_CHECK(!temporary::is_alive);
 }
 
-// Only the next test runs this sample, by its name.
+// Only the next test runs this sample, by its name. A value appears in the output only if its comparison fails.
 CAF_TEST_DISABLED(sample with false comparisons) {
-  CAF_CHECK_EQUAL(1, 2);
-  CAF_REQUIRE_EQUAL(3, 4);
-  CAF_CHECK_EQUAL(5, 6);
+  CAF_CHECK_EQUAL(std::string(3, 'a'), std::string(3, 'b'));
+  CAF_REQUIRE_EQUAL(std::string(3, 'c'), std::string(3, 'd'));
+  CAF_CHECK_EQUAL(std::string(3, 'e'), std::string(3, 'f'));
 }
 
 CAF_TEST(a false check fails its test and a false requirement ends it) {
   auto program = std::filesystem::read_symlink("/proc/self/exe").string();
   auto result = kommander::test::run_shell("'" + program + "' -n -v 4 -t 'sample with false comparisons'");
   CAF_CHECK(result.status != 0);
-  CAF_CHECK(result.says("(1 !! 2)"));
-  CAF_CHECK(result.says("(3 !! 4)"));
-  CAF_CHECK(!result.says("(5 !! 6)"));
+  CAF_CHECK(result.says("aaa") && result.says("bbb"));
+  CAF_CHECK(result.says("ccc") && result.says("ddd"));
+  CAF_CHECK(!result.says("eee"));
 }
