@@ -9,9 +9,6 @@ target_link_libraries(ledger-node PRIVATE kommander_flags kommander::kommander k
 kommander_compile_as(ledger-node actor)
 kommander_compile_together(ledger-node)
 set_target_properties(ledger-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/examples")
-if(kommander_caf STREQUAL "v1") # GCC 12 misreads the reference count of CAF's promises
-  target_compile_options(ledger-node PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-use-after-free>)
-endif()
 
 add_library(process_harness OBJECT ../support/child.cpp harness/client.cpp harness/cluster.cpp harness/history.cpp
             harness/load.cpp harness/network.cpp harness/port.cpp harness/program.cpp harness/registers.cpp
