@@ -9,8 +9,8 @@
 #include <map>
 #include <mutex>
 
-#include "tests/process/upgrade/archives.hpp"
 #include "tests/process/upgrade/clerk.hpp"
+#include "tests/process/upgrade/stored_node.hpp"
 #include "tests/support/shell.hpp"
 
 using namespace process_test;
@@ -107,48 +107,21 @@ kommander::durable_options clerk_options(const std::shared_ptr<post_office>& off
   return options;
 }
 
-template <class Result>
-auto required(Result result) {
-  if (!result)
-    CAF_FAIL(result.error().message);
-  return std::move(*result);
-}
-
-/// Runs no handler and changes no row before `serve`, so that a test can see what is open.
-struct clerk_node {
-  explicit clerk_node(const std::string& directory) {
-    settings.node_name = "n1";
-    settings.data_dir = directory;
-    settings.initial_partitions = 4;
-    settings.host = own_address();
-    settings.client_port = next_port();
-    settings.http_port = next_port();
-    opened = required(kommander::detail::open_durable(system, kommander::detail::describe_all<clerk>(),
-                                                      clerk_options(office), {.directory = directory + "/store"}));
-    auto parts = required(kommander::default_parts(settings));
-    opened->complete(parts);
-    raft = required(kommander::spawn_raft(system, settings, std::move(parts), opened->machine()));
-    clerks.emplace(raft, timeout);
-  }
+struct clerk_node : stored_node<clerk> {
+  explicit clerk_node(const std::string& directory,
+                      std::shared_ptr<post_office> world = std::make_shared<post_office>())
+    : stored_node{directory, clerk_options(world)},
+      office{world} {}
 
   ~clerk_node() {
-    CAF_CHECK(kommander::call(raft, kommander::stop{}).ok());
+    stop(); // before the blocked handlers continue
     archived::is_writing = false;
     archived::is_writing.notify_all();
   }
 
-  void serve() {
-    required(opened->serve(raft));
-  }
-
   template <class Message>
   auto call(const std::string& name, const Message& message, std::optional<kommander::idempotency_key> key = {}) {
-    return kommander::call(clerks->actor<clerk>(name, std::move(key)), message);
-  }
-
-  template <class Request>
-  auto inspect(const Request& request) {
-    return required(kommander::call(clerks->inspector(), request));
+    return kommander::call(actors->actor<clerk>(name, std::move(key)), message);
   }
 
   void run(const std::string& name, const archived::task& order) {
@@ -178,13 +151,7 @@ struct clerk_node {
       CAF_FAIL("expected " << expected << ", got " << open_work());
   }
 
-  std::shared_ptr<post_office> office = std::make_shared<post_office>();
-  kommander::raft_config settings = kommander::raft_config::quick();
-  kommander::application_config config;
-  caf::actor_system system{config};
-  std::unique_ptr<kommander::detail::durable_parts> opened;
-  kommander::raft_actor raft;
-  std::optional<kommander::durable_client> clerks;
+  std::shared_ptr<post_office> office;
 };
 
 constexpr auto archived_work = "15 messages, 4 timers, 8 effects, 1 dead, 2 suspended";
@@ -197,7 +164,7 @@ void write_keys_and_workflows(clerk_node& node) {
   required(node.call("keeper", archived::note{"once"}, note_key));
   CAF_REQUIRE(!node.call("keeper", archived::note{"unwelcome"}, rejection_key));
   node.run("keeper", {"file", "Ann", "a"});
-  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  auto impatient = node.actors->with_wait(std::chrono::milliseconds{0});
   auto awaited = kommander::call(impatient.actor<clerk>("workflow", review_key), archived::review{});
   CAF_REQUIRE(!awaited && awaited.error().code == kommander::status::accepted);
   node.run("awaits workflow", {"ask for review", "", "judge"});
@@ -235,7 +202,7 @@ void write_messages(clerk_node& node) {
   for (const std::string text : {"one", "two"})
     for (const std::string receiver : {"suspended", "stuck 1", "stuck 2", "stuck 3", "stuck 4"})
       node.run("sender", {"send", text, receiver});
-  auto traced = node.clerks->with_trace("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
+  auto traced = node.actors->with_trace("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
   required(kommander::call(traced.actor<clerk>("asker"), archived::task{"ask", "question", "stuck callee"}));
   node.run("stuck asker", {"ask", "question", "callee"});
   node.run("stuck rejected asker", {"ask", "unwelcome", "callee"});
@@ -263,12 +230,7 @@ void write_clerks() {
   std::filesystem::copy(scratch / "data", scratch / "copy", std::filesystem::copy_options::recursive);
   clerk_node idle{scratch / "copy"};
   CAF_REQUIRE_EQUAL(idle.open_work(), archived_work);
-  CAF_REQUIRE(eventually([&] { // kommanderctl takes the address from the roster
-    auto roster = required(kommander::call(idle.raft, kommander::get_membership{})).roster;
-    return !roster.members.empty() && roster.members.front().client.port == idle.settings.client_port;
-  }));
-  run_to_success({ctl_path(), "--node", fmt::format("{}:{}", idle.settings.host, idle.settings.client_port), "backup",
-                  "create", scratch / "backup"});
+  idle.create_backup(scratch / "backup");
   pack_archive("actors-2", scratch / "data");
   pack_archive("actors-backup-2", scratch / "backup");
 }
@@ -282,7 +244,7 @@ void release_waiting_work(clerk_node& node) {
   CAF_CHECK_EQUAL(node.items("awaits read", "asks").size(), 1u);
   node.run("judge", {"decide", "granted"});
 
-  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  auto impatient = node.actors->with_wait(std::chrono::milliseconds{0});
   auto awaited = kommander::call(impatient.actor<clerk>("workflow", review_key), archived::review{});
   CAF_CHECK(!awaited && awaited.error().code == kommander::status::accepted);
   node.run("workflow", {"decide", "approved"});
@@ -293,7 +255,7 @@ void release_waiting_work(clerk_node& node) {
   node.repair("suspended", kommander::repair_kind::resume);
   for (const auto& each :
        node.inspect(kommander::list_problems{.kind = kommander::problem_kind::waiting_message}).problems)
-    std::ignore = kommander::call(node.clerks->inspector(), kommander::retry_problem{each.id}); // only skips a backoff
+    std::ignore = kommander::call(node.actors->inspector(), kommander::retry_problem{each.id}); // only skips a backoff
   node.run("hopeless", {"cancel", "hopeless"});
   CAF_CHECK(node.items("patient", "timers").at(0).name == "distant");
   node.run("patient", {"cancel", "distant"});
@@ -301,7 +263,7 @@ void release_waiting_work(clerk_node& node) {
   auto dead = node.items("unlucky", "dead_letters").at(0);
   CAF_CHECK(contains(dead.error, "not now"));
   // Nothing tells whether its timer has been cancelled since, so the operator must decide.
-  auto retried = kommander::call(node.clerks->inspector(), kommander::retry_problem{dead.problem});
+  auto retried = kommander::call(node.actors->inspector(), kommander::retry_problem{dead.problem});
   CAF_CHECK(!retried && contains(retried.error().message, "may be a timer"));
   node.inspect(kommander::repair_actor{.actor = {"clerk", "unlucky"},
                                        .kind = kommander::repair_kind::send,
@@ -372,21 +334,13 @@ void check_journals(clerk_node& node) {
     CAF_CHECK_EQUAL(name + ": " + node.journal(name), name + ": " + expected);
 }
 
-void restore_clerks(const temporary_directory& scratch) {
-  unpack_archive("actors-backup-2", scratch / "backup");
-  run_to_success({ctl_path(), "backup", "restore", scratch / "backup", "--node-name=n1",
-                  fmt::format("--initial-members=n1@{}:{}", own_address(), next_port()), "--data-dir",
-                  scratch / "data"});
-}
-
 void resume_restored(clerk_node& node) {
   CAF_CHECK(eventually([&] { return node.inspect(kommander::count_actors{}).types.at(0).due_timers == 3; }));
   CAF_CHECK(node.call("keeper", archived::note{"early"}).error().code == kommander::status::suspended);
   CAF_CHECK(node.open_work() == archived_work && node.office->ids().empty());
-  run_to_success({ctl_path(), "--node", fmt::format("{}:{}", node.settings.host, node.settings.client_port), "backup",
-                  "resume", "--yes"});
-  auto again = kommander::test::run_shell(
-    fmt::format("'{}' --node {}:{} backup resume --yes", ctl_path(), node.settings.host, node.settings.client_port));
+  run_to_success({ctl_path(), "--node", node.client_address(), "backup", "resume", "--yes"});
+  auto again =
+    kommander::test::run_shell(fmt::format("'{}' --node {} backup resume --yes", ctl_path(), node.client_address()));
   CAF_CHECK(again.status != 0 && again.says("is not paused"));
 }
 
@@ -429,7 +383,7 @@ CAF_TEST(open work of release 0 10 completes exactly once from the log) {
 
 CAF_TEST(open work of release 0 10 completes exactly once from a backup) {
   temporary_directory scratch;
-  restore_clerks(scratch);
+  restore_archive("actors-backup-2", scratch);
   finish_open_work(scratch / "data", true);
 }
 
@@ -457,7 +411,7 @@ CAF_TEST(a workflow of release 0 10 never gets the result of a later one) {
   unpack_archive("actors-2", scratch / "data");
   clerk_node node{scratch / "data"};
   node.serve();
-  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  auto impatient = node.actors->with_wait(std::chrono::milliseconds{0});
   const kommander::idempotency_key second_key{"second"};
   for (const std::string name : {"workflow", "judge"}) {
     auto started = kommander::call(impatient.actor<clerk>(name, second_key), archived::review{});
@@ -476,7 +430,7 @@ CAF_TEST(a workflow of release 0 10 never gets the result of a later one) {
 
 CAF_TEST(a backup of release 0 10 gets the defaults of the fields that were appended since) {
   temporary_directory scratch;
-  restore_clerks(scratch);
+  restore_archive("actors-backup-2", scratch);
   auto settings = kommander::raft_config::quick();
   settings.node_name = "n1";
   settings.data_dir = scratch / "data";

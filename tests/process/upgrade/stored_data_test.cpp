@@ -1,7 +1,8 @@
-/// Starts nodes with the data that release 0.10.0 can leave behind. A failure means that users could not upgrade.
+/// Starts nodes with the data that the releases can leave behind. A failure means that users could not upgrade.
 ///
-/// The archives that end in -2 are from 0.10.0, and those in -1 from 0.9.0. An upgrade converts no log entry, row or table
-/// file, so a cluster on 0.10.0 can still have all of these. Open work of durable actors is in stored_actors_test.cpp.
+/// The archives that end in -3 are from 0.11.0, those in -2 from 0.10.0, and those in -1 from 0.9.0. An upgrade converts no
+/// log entry, row or table file, so a cluster can still have all of these. Open work of durable actors is in
+/// stored_actors_test.cpp and stored_transactions_test.cpp.
 #define CAF_SUITE stored_data
 
 #include "kommander/kommander.hpp"
@@ -34,9 +35,20 @@ cluster_options server_for(const std::string& name) {
   return options;
 }
 
+void await_present(const std::string& continuous_archive) {
+  auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+  CAF_REQUIRE(eventually([&] {
+    auto backups = kommander::list_backups(continuous_archive);
+    return backups && std::cmp_greater(backups->back().last, now);
+  }));
+}
+
 void write_keys(const std::string& name) {
   cluster server{server_for(name)};
   start_and_await(server);
+  CAF_REQUIRE(eventually([&] { return contains(run_script(server, "kommanderctl status --json"), R"("format":3)"); }));
+  script archiver{server, "exec kommanderctl backup follow archive"};
+  await_present(server.scratch() / "archive"); // so the keys are in its appended entries
   run_script(server, R"(set -e
     kommanderctl put order first --idempotency-key order-1
     kommanderctl put order second
@@ -44,10 +56,14 @@ void write_keys(const std::string& name) {
     kommanderctl txn '{"put": [{"key": "users/bob", "value": "Bob"}], "delete": ["users/ann"]}'
     kommanderctl put users/eve Eve --ttl 1h
     kommanderctl backup create backup)");
+  await_present(server.scratch() / "archive");
+  archiver.process.kill();
   CAF_REQUIRE(server.terminate(0) == ending{});
   pack_archive(name, server.data_dir(0));
-  if (must_write("backup-2"))
-    pack_archive("backup-2", server.scratch() / "backup");
+  if (must_write("backup-3"))
+    pack_archive("backup-3", server.scratch() / "backup");
+  if (must_write("continuous-3"))
+    pack_archive("continuous-3", server.scratch() / "archive");
 }
 
 void check_keys(cluster& server) {
@@ -199,10 +215,10 @@ bool start_demands_adoption(const std::string& directory) {
 } // namespace
 
 CAF_TEST(a server continues with stored keys from its store and from its log) {
-  for (const std::string name : {"keys-2", "rocksdb-2"})
+  for (const std::string name : {"keys-3", "rocksdb-3"})
     if (must_write(name))
       write_keys(name);
-  for (const std::string name : {"keys-1", "rocksdb-1", "keys-2", "rocksdb-2"}) {
+  for (const std::string name : {"keys-1", "rocksdb-1", "keys-2", "rocksdb-2", "keys-3", "rocksdb-3"}) {
     for (bool keeps_store : {true, false}) {
       cluster server{server_for(name)};
       unpack_archive(name, server.data_dir(0));
@@ -215,7 +231,7 @@ CAF_TEST(a server continues with stored keys from its store and from its log) {
 
 // A restore copies the exports into the log, so a node on 0.10.0 can still have those of backup-1.
 CAF_TEST(a stored backup becomes a cluster) {
-  for (const std::string name : {"backup-1", "backup-2"}) {
+  for (const std::string name : {"backup-1", "backup-2", "backup-3", "continuous-3"}) {
     cluster server{store_servers(1, 2)};
     unpack_archive(name, server.scratch() / "backup");
     run_script(
