@@ -136,6 +136,9 @@ function(kommander_tests name)
   # Actors are not optimized under sanitizers. With CAF 1.x, their precompiled header also needs the whole library.
   if(tests_OPTIMIZED AND (KOMMANDER_SANITIZE OR NOT "kommander" IN_LIST tests_LINK))
     kommander_compile_as(test-${name} core)
+    if("kommander" IN_LIST tests_LINK AND kommander_caf STREQUAL "v1") # as for the other code that uses CAF
+      target_compile_options(test-${name} PRIVATE -Wno-deprecated-declarations)
+    endif()
   elseif(tests_OPTIMIZED)
     kommander_compile_as(test-${name} actor)
   elseif("kommander" IN_LIST tests_LINK)
