@@ -155,8 +155,6 @@ function(kommander_tests name)
   endif()
   if(KOMMANDER_SANITIZE AND kind STREQUAL "shared") # clusters in virtual time then take fifteen times as long
     math(EXPR tests_TIMEOUT "${tests_TIMEOUT} * 6")
-  elseif(KOMMANDER_SANITIZE AND kind STREQUAL "real_time") # like the timeout of the process harness
-    math(EXPR tests_TIMEOUT "${tests_TIMEOUT} * 3")
   elseif(NOT kind STREQUAL "real_time") # on a slow machine, the real-time suites leave these a tenth of a core for a while
     math(EXPR tests_TIMEOUT "${tests_TIMEOUT} * 3")
   endif()

@@ -28,6 +28,13 @@ namespace fs = std::filesystem;
 constexpr int bank_accounts = 20;
 constexpr std::int64_t opening_cents = 1000;
 
+/// A salvage copies and verifies the whole logs, which is slow under a sanitizer once the bank has been busy for minutes.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr auto bank_salvage_timeout = 3 * timeout;
+#else
+constexpr auto bank_salvage_timeout = timeout;
+#endif
+
 /// Returns the commands in the block with this name.
 std::string handbook_block(const std::string& name) {
   std::string page = name.starts_with("backup-") ? "examples/server/handbook/backup.md"
@@ -274,9 +281,9 @@ CAF_TEST(a salvage has the exact total after each pair of lost disks) {
         servers.kill(other);
         load.pause_after(200); // otherwise a slow round lengthens the logs, which slows down the next one
         auto backup = "backup=" + servers.scratch() / ("salvage-" + std::to_string(10 * one + other));
-        auto output =
-          run_script(servers, backup + "\n" + handbook_block("recovery-salvage"), 0, other_than(one, other));
-        CAF_CHECK(contains(output, "Consistent backup"));
+        script salvage{servers, backup + "\n" + handbook_block("recovery-salvage"), other_than(one, other)};
+        CAF_REQUIRE_EQUAL(salvage.status(bank_salvage_timeout), 0);
+        CAF_CHECK(contains(salvage.output(), "Consistent backup"));
         servers.start(one);
         servers.start(other);
         CAF_CHECK_EQUAL(restored_total(1 + other % 2, "recovery-restore", backup), bank_accounts * opening_cents);

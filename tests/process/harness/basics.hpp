@@ -26,11 +26,7 @@ using kommander::test::skipped;
 using kommander::test::temporary_directory;
 
 /// Longer than any operation on a busy machine. Only a failing test waits this long.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-inline constexpr std::chrono::seconds timeout{120}; // an instrumented salvage can compute for more than 40 s
-#else
 inline constexpr std::chrono::seconds timeout{40};
-#endif
 
 /// Returns the path `built` of a program, or that of its copy in the directory KOMMANDER_PROGRAMS of the environment.
 inline std::string program_path(const std::string& built) {

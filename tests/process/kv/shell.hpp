@@ -37,8 +37,8 @@ public:
   }
 
   /// Waits for the end, and returns the exit status. -1: the script has not ended by itself.
-  int status() {
-    auto end = process.await_end(timeout);
+  int status(std::chrono::seconds limit = timeout) {
+    auto end = process.await_end(limit);
     CAF_MESSAGE(output().substr(0, 2000));
     return end && end->signal == 0 ? end->code : -1;
   }
