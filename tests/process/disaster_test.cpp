@@ -65,16 +65,6 @@ std::uint64_t unix_ms() {
   return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
 }
 
-/// Waits until an archive reaches the present.
-void await_archive(const std::string& directory, const script& archiver) {
-  auto is_restorable = [&, now = unix_ms()] {
-    auto all = list_backups(directory);
-    return all && all->back().last >= now;
-  };
-  if (!eventually(is_restorable))
-    throw test_failure{"the archive does not advance\n" + archiver.output()};
-}
-
 // -- the bank ---------------------------------------------------------------------------------------------------------
 
 cluster_options bank_nodes(std::size_t count, const std::string& compaction = "1000000") {

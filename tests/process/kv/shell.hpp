@@ -1,10 +1,12 @@
 /// Servers with the store, and a shell that has kommanderctl for them. Must be included after caf-test.
 #pragma once
 
+#include "kommander/backup.hpp"
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 
 #include <filesystem>
+#include <utility>
 
 namespace process_test {
 
@@ -55,6 +57,17 @@ inline std::string run_script(const cluster& servers, const std::string& text, i
   if (auto status = running.status(); status != wanted)
     CAF_ERROR(text << " ends with " << status << " instead of " << wanted << ": " << running.output().substr(0, 2000));
   return running.output();
+}
+
+/// Waits until a continuous archive covers the present.
+inline void await_archive(const std::string& directory, const script& archiver) {
+  auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+  auto is_restorable = [&] {
+    auto all = kommander::list_backups(directory);
+    return all && std::cmp_greater(all->back().last, now);
+  };
+  if (!eventually(is_restorable))
+    throw test_failure{"the archive does not advance\n" + archiver.output()};
 }
 
 /// The HTTP port of a server opens after its client port.

@@ -35,20 +35,12 @@ cluster_options server_for(const std::string& name) {
   return options;
 }
 
-void await_present(const std::string& continuous_archive) {
-  auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
-  CAF_REQUIRE(eventually([&] {
-    auto backups = kommander::list_backups(continuous_archive);
-    return backups && std::cmp_greater(backups->back().last, now);
-  }));
-}
-
 void write_keys(const std::string& name) {
   cluster server{server_for(name)};
   start_and_await(server);
   CAF_REQUIRE(eventually([&] { return contains(run_script(server, "kommanderctl status --json"), R"("format":3)"); }));
   script archiver{server, "exec kommanderctl backup follow archive"};
-  await_present(server.scratch() / "archive"); // so the keys are in its appended entries
+  await_archive(server.scratch() / "archive", archiver); // so the keys are in its appended entries
   run_script(server, R"(set -e
     kommanderctl put order first --idempotency-key order-1
     kommanderctl put order second
@@ -56,7 +48,7 @@ void write_keys(const std::string& name) {
     kommanderctl txn '{"put": [{"key": "users/bob", "value": "Bob"}], "delete": ["users/ann"]}'
     kommanderctl put users/eve Eve --ttl 1h
     kommanderctl backup create backup)");
-  await_present(server.scratch() / "archive");
+  await_archive(server.scratch() / "archive", archiver);
   archiver.process.kill();
   CAF_REQUIRE(server.terminate(0) == ending{});
   pack_archive(name, server.data_dir(0));
