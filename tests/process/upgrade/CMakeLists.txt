@@ -32,7 +32,7 @@ kommander_compile_as(kommander-server-next core)
 target_link_options(kommander-server-next PRIVATE -Wl,--allow-multiple-definition)
 
 kommander_tests(upgrade SOURCES upgrade_test.cpp stored_data_test.cpp stored_actors_test.cpp stored_transactions_test.cpp
-                LINK process_harness kommander READS_CHECKOUT)
+                LINK process_harness kommander RocksDB::rocksdb-shared READS_CHECKOUT)
 target_compile_definitions(test-upgrade PRIVATE KOMMANDER_NEXT_SERVER="$<TARGET_FILE:kommander-server-next>")
 add_dependencies(test-upgrade kommander-server-next)
 # Only from_previous.sh runs this suite, because it needs a build of the previous release.

@@ -7,8 +7,12 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <map>
 #include <thread>
 
+#include "actors/common/open_rocksdb.hpp"
+#include "actors/durable/storage/actor_rows.hpp"
+#include "actors/store/records.hpp"
 #include "tests/process/upgrade/stored_node.hpp"
 
 using namespace process_test;
@@ -191,7 +195,7 @@ void start_standing_orders(club_node& node) {
     });
 }
 
-/// Stops the node amid the transfers. That has left 7 committed and 14 undecided intents in the stored archives.
+/// Stops the node amid the transfers, so chance decides which intents remain. `count_intents` tells.
 void write_club() {
   temporary_directory scratch;
   {
@@ -208,6 +212,46 @@ void write_club() {
 }
 
 // -- reading them -----------------------------------------------------------------------------------------------------
+
+/// Returns the values in a stopped node's store by row name. The keys are documented in actors/store/README.md.
+std::map<std::string, kommander::bytes> read_rows(const std::string& directory) {
+  namespace storage = kommander::row_storage;
+  constexpr std::size_t table_offset = 10; // after 'p', the partition id and the slot
+  constexpr std::size_t name_offset = table_offset + 1 + storage::hash_bytes;
+  std::unique_ptr<rocksdb::DB> db;
+  CAF_REQUIRE(kommander::open_rocksdb({}, directory, db, kommander::rocksdb_access::read_only).ok());
+  std::map<std::string, kommander::bytes> rows;
+  std::unique_ptr<rocksdb::Iterator> each{db->NewIterator({})};
+  for (each->Seek("p"); each->Valid(); each->Next()) {
+    auto key = each->key().ToString();
+    auto is_row = key.size() > name_offset && key[table_offset - 1] == '0' // no snapshot has switched the slots
+                  && storage::table{key[table_offset]} == storage::table::rows;
+    if (is_row)
+      rows[key.substr(name_offset)] = storage::parse_body(kommander::bytes{each->value().ToString()}).value().value;
+  }
+  return rows;
+}
+
+struct intent_counts {
+  int committed = 0;
+  int undecided = 0;
+};
+
+intent_counts count_intents(const std::string& store_directory) {
+  using namespace kommander::durable;
+  auto rows = read_rows(store_directory);
+  intent_counts counts;
+  for (const auto& [name, value] : rows) {
+    if (kind_of(name) != row_kind::intent)
+      continue;
+    auto intent = decode_row<intent_row>(name, value);
+    if (rows.contains(name_of(row_kind::decision, intent.coordinator, encode_number(intent.transaction.attempt))))
+      ++counts.committed;
+    else
+      ++counts.undecided;
+  }
+  return counts;
+}
 
 void check_transfers(club_node& node) {
   // The transfers must continue by themselves, before any request touches their actors.
@@ -231,11 +275,18 @@ void check_indexes_and_keys(club_node& node) {
   CAF_CHECK(!duplicate && duplicate.error().code == kommander::status::rejected);
   CAF_CHECK(node.call_player("eve", join{"former@example.org"}).ok());
 
+  std::uint64_t actors = 0;
+  std::uint64_t entries = 0;
   for (std::optional<std::string> after = ""; after;) {
     auto part = node.inspect(kommander::check_indexes{*after});
     CAF_CHECK(part.mismatches.empty());
+    actors += part.actors;
+    entries += part.entries;
     after = part.next;
   }
+  constexpr std::uint64_t accounts = 2 * standing_orders;
+  CAF_CHECK_EQUAL(actors, accounts + 4);      // and four players
+  CAF_CHECK_EQUAL(entries, accounts + 3 + 3); // their sports and emails
 }
 
 void check_promises(club_node& node) {
@@ -268,6 +319,9 @@ CAF_TEST(transactions of release 0 11 complete exactly once from the store) {
     archived_club::write_club();
   temporary_directory scratch;
   unpack_archive("transactions-3", scratch / "data");
+  auto intents = archived_club::count_intents(scratch / "data/store"); // the log continues beyond the store
+  CAF_CHECK_EQUAL(intents.committed, 8);
+  CAF_CHECK_EQUAL(intents.undecided, 10);
   archived_club::finish_transactions(scratch / "data");
 }
 
