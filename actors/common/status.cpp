@@ -62,6 +62,8 @@ status_row row_of(status code) noexcept {
     case status::not_yet: return {"not_yet", retry::after_change};
     case status::workflow_failed: return {"workflow_failed", retry::never};
     case status::broken_promise: return {"broken_promise", retry::never};
+    case status::lock_conflict: return {"lock_conflict", retry::after_backoff};
+    case status::index_not_ready: return {"index_not_ready", retry::after_change};
   }
   return {"invalid", retry::only_with_session};
 }

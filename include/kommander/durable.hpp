@@ -70,8 +70,8 @@
 ///
 ///   KOMMANDER_UNIQUE(user, by_email, email)
 ///
-/// A write that takes another actor's values is rejected. An empty optional is exempt, and so is a key whose strings are
-/// all empty.
+/// A write that takes another actor's values is rejected, which `has_code(error, by_email)` tells from other rejections.
+/// An empty optional is exempt, and so is a key whose strings are all empty.
 #define KOMMANDER_UNIQUE(type, name, ...) KOMMANDER_DECLARE_INDEX(true, type, name, __VA_ARGS__)
 
 namespace kommander {
@@ -233,6 +233,12 @@ public:
   /// `reject(reason)` ends the request with `status::workflow_failed`. The actor's changes stay.
   using promise_base::reject;
 
+  /// Like `reject(reason)`, with a code that callers test with `has_code`; see `rejection`.
+  template <class Code>
+  requires(std::is_enum_v<Code>) void reject(Code code, const std::string& reason) {
+    reject(rejection{code, reason}.what());
+  }
+
   /// `abandon(reason)` ends the request with `status::broken_promise`, for a workflow that does not know its result.
   using promise_base::abandon;
 
@@ -365,6 +371,18 @@ public:
   template <class T, class Message>
   void transact(const ref<T>& to, const Message& message) {
     transact<T>(to.name, message);
+  }
+
+  /// Lets this handler deal with a rejection of its own transaction, by a participant or a unique key. It is unset at
+  /// first. If the transaction is then rejected, the handler is rolled back and runs again, and now gets the error:
+  ///
+  ///   if (const auto& error = here.transaction_rejection())
+  ///     return refund(error->message, here);
+  ///   here.transact<stock>(item, take{});
+  ///
+  /// A handler that does not call this fails with that error. So does one whose second transaction is rejected too.
+  [[nodiscard]] const std::optional<failure>& transaction_rejection() {
+    return current().transaction_rejection();
   }
 
   /// Creates the promise for the current request. The handler must return it, and either settle it or keep it in the
@@ -625,6 +643,11 @@ public:
   /// Returns the condition that an actor shares its values with another. Only data that predate the key can.
   [[nodiscard]] index_condition<T, void> duplicates() const {
     return index_condition<T, void>{{.index = this->declared_, .only_duplicates = true}};
+  }
+
+  /// True if `reason` is the rejection of a write because another actor has its value of this key.
+  friend bool has_code(std::string_view reason, const unique_key& key) {
+    return reason.starts_with(std::string{key.declared_->type} + '.' + key.declared_->name + ": ");
   }
 };
 

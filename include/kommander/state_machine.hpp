@@ -55,11 +55,12 @@ bool has_code(std::string_view reason, Code code) {
   return reason.starts_with(std::string{to_string(code)} + ": ");
 }
 
-/// True if a request was rejected with this code. False for any status other than `status::rejected`.
+/// True if a request was rejected, or its workflow has failed, with this code or unique key. False for any status other
+/// than `status::rejected` and `status::workflow_failed`.
 template <class Code>
-requires std::is_enum_v<Code>
-bool has_code(const failure& error, Code code) {
-  return error.code == status::rejected && has_code(std::string_view{error.message}, code);
+bool has_code(const failure& error, const Code& code) {
+  auto has_reason = error.code == status::rejected || error.code == status::workflow_failed;
+  return has_reason && has_code(std::string_view{error.message}, code);
 }
 
 /// Where an exception stopped the state machine.

@@ -85,6 +85,10 @@ enum class status : std::uint8_t {
   workflow_failed = 66,
   /// The request is applied, but its workflow has ended without a result. What it has done meanwhile is unknown.
   broken_promise = 67,
+  /// Other transactions have kept an actor of this one locked until the timeout. Nothing has changed.
+  lock_conflict = 68,
+  /// An index or a unique key that the request needs is still being built. Nothing has changed.
+  index_not_ready = 69,
 };
 
 /// What happened to a proposed entry.

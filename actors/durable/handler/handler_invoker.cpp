@@ -84,7 +84,7 @@ bool takes_outcome(const detail::durable_handler* handler, detail::shape_source 
 // -- running a handler ------------------------------------------------------------------------------------------------
 
 actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
-                                    const backlog* admission) {
+                                    const backlog* admission, std::optional<failure> rejected) {
   constexpr auto remedy = "; list it, or upgrade the nodes to a release that has it";
   const auto* type = context_.app->find(self().type);
   if (type == nullptr)
@@ -96,6 +96,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
                                                       + " is not in KOMMANDER_DURABLE of " + self().type
                                                       + " on the leader" + remedy);
   sender_ = std::move(from);
+  transaction_rejection_ = std::move(rejected);
   decode_error_.reset();
   admission_ = admission;
   congestion_.reset();

@@ -27,6 +27,7 @@ struct transaction_needs {
   std::vector<enlistment> enlisted;
   std::size_t enlisted_size = 0; ///< Counts towards `transaction_bytes_max`.
   bool changes_claims = false;
+  bool handles_rejection = false; ///< True if it runs again after a rejection, instead of failing with it.
   /// Name of a unique key that it changes, and that the partition has not adopted yet. It must wait for that.
   std::optional<std::string> unenforced_key;
 
@@ -85,8 +86,9 @@ public:
   /// Runs the handler for `message` or its `outcome`. A read may return `not_yet`, and a promise `accepted`. Returns
   /// `unknown_fields` if this release does not know the type, the message or part of the data. Throws on a disk error.
   /// A handler that adds to a congested part of `admission` is rolled back, with `proposal_queue_full`.
+  /// `rejected` is what the handler gets from `context::transaction_rejection`.
   actor_response run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
-                     const backlog* admission);
+                     const backlog* admission, std::optional<failure> rejected = {});
 
   /// Destroys the object under supervision, because a handler's damage may show only in its destructor.
   void unload();
@@ -180,6 +182,7 @@ private:
   void send(durable_id to, packed message) override;
   void ask(durable_id to, packed message) override;
   void transact(durable_id to, packed message) override;
+  const std::optional<failure>& transaction_rejection() override;
   void reply(packed message, const std::type_info& identity) override;
   void set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
                  const std::type_info& identity) override;
@@ -243,6 +246,7 @@ private:
   std::atomic<bool> has_left_thread_ = false;
   std::optional<durable_id> sender_;
   std::optional<failure> decode_error_;
+  std::optional<failure> transaction_rejection_;
   const backlog* admission_ = nullptr;
   std::optional<std::string> congestion_;
   post_commit_actions staged_post_commit_;

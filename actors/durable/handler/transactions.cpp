@@ -66,6 +66,12 @@ void handler_invoker::transact(durable_id to, packed message) {
   found->messages.push_back(std::move(message));
 }
 
+const std::optional<failure>& handler_invoker::transaction_rejection() {
+  check_thread();
+  needs_.handles_rejection = !transaction_rejection_;
+  return transaction_rejection_;
+}
+
 actor_response actor_batch::read_snapshot(const actor_request& request) {
   if (auto error = check_snapshot_names(rows_.actor().name, request.snapshot_with))
     return actor_response::of(*error);

@@ -67,6 +67,7 @@ public:
   virtual void send(durable_id to, packed message) = 0;
   virtual void ask(durable_id to, packed message) = 0;
   virtual void transact(durable_id to, packed message) = 0;
+  virtual const std::optional<failure>& transaction_rejection() = 0;
   virtual void reply(packed message, const std::type_info& identity) = 0;
   virtual void set_timer(std::string_view name, timer_schedule schedule, packed message,
                          const std::type_info& identity) = 0;

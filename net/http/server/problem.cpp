@@ -46,6 +46,8 @@ static int http_status_of(status code) noexcept {
     case status::no_worker:
     case status::restore_in_progress:
     case status::proposal_queue_full:
+    case status::lock_conflict:
+    case status::index_not_ready:
     case status::stopping: return 503;
     case status::proposal_timeout:
     case status::pending: return 504;

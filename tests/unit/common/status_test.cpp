@@ -23,7 +23,7 @@ const std::map<retry, retry_row> retry_rows{
              "not_found handler_failed key_conflict schema_conflict version_conflict accepted workflow_failed "
              "broken_promise"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
-  {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated"}},
+  {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated lock_conflict"}},
   {retry::other_node,
    {"other_node", "node_is_not_leader leader_in_old_term leader_already_elected logs_from_another_leader "
                   "restore_in_progress not_hosted stopping"}},
@@ -31,7 +31,7 @@ const std::map<retry, retry_row> retry_rows{
   {retry::after_change,
    {"after_change", "active_proposal proposal_not_found stale_membership concurrent_membership_change "
                     "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full "
-                    "suspended not_yet"}},
+                    "suspended not_yet index_not_ready"}},
   {retry::see_reason, {"see_reason", "errored unknown_fields"}},
   {retry::only_with_session,
    {"only_with_session",
