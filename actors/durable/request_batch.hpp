@@ -71,6 +71,12 @@ inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::s
 /// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
 inline constexpr millis deadline_lead_max = std::chrono::hours{3};
 
+/// A client adds this to the expiry of a batch's last request, because a new leader's clock may be ahead of its estimate.
+inline constexpr millis deadline_margin{5000};
+
+/// Bounds of a client's exponential backoff after a failed attempt.
+inline constexpr millis retry_backoff_min{5}, retry_backoff_max{320};
+
 /// Names a promise to the caller of its request.
 struct promise_ticket {
   std::uint64_t number = 0;

@@ -2,14 +2,15 @@
  * code.
  *
  * The sender sends three messages, one or two per run. At any time, and any number of times, the open batch is sealed,
- * the uncommitted batches are discarded, or the local inputs are dropped. batches.pml shows that a batch is either
- * committed or discarded, and channel.pml that a push from before the removal of a receipt is not fresh. */
+ * the uncommitted batches are discarded, the local inputs are dropped, or a queued input overtakes another. batches.pml
+ * shows that a batch is either committed or discarded, and channel.pml that a push from before the removal of a receipt
+ * is not fresh. */
 #ifndef BUG
 #define BUG 0
 #endif
 
 mtype = { OVERTAKES_OUTBOX, OVERTAKES_UNCOMMITTED, ELIDES_ACROSS_BATCHES, ELIDES_UNHANDLED, ELIDES_ONLY_RECEIPT,
-          ELISION_ERASES_OLD_RECEIPT, INPUT_SURVIVES_DISCARD, PUSH_OVERTAKES_INPUT, RECEIPT_FROM_STORE }
+          ELISION_ERASES_OLD_RECEIPT, RUN_SURVIVES_DISCARD, LATE_INPUT_RUNS, RECEIPT_FROM_STORE }
 
 #define MESSAGES 3
 #define BIT(number) (1 << ((number) - 1))
@@ -28,6 +29,7 @@ typedef Input {
   bool is_local;
   bool is_awaited; /* its sender is in the open batch */
   bool is_fresh;
+  bool is_running;
 }
 
 View views[3];
@@ -41,7 +43,7 @@ byte late_push;  /* the network keeps one push for later */
 bool is_late_push_fresh;
 
 hidden byte i, number, result, added, run_receipt, elided;
-hidden Input no_input;
+hidden Input no_input, overtaken;
 
 inline copy_view(to, from) {
   to.sent = from.sent;
@@ -60,15 +62,12 @@ inline copy_input(to, from) {
   to.messages = from.messages;
   to.is_local = from.is_local;
   to.is_awaited = from.is_awaited;
-  to.is_fresh = from.is_fresh
+  to.is_fresh = from.is_fresh;
+  to.is_running = from.is_running
 }
 
 inline enqueue(content, locally, fresh) {
   i = (inputs[0].messages != 0);
-  if
-  :: BUG == PUSH_OVERTAKES_INPUT && !locally -> copy_input(inputs[1], inputs[0]); i = 0
-  :: else
-  fi;
   inputs[i].messages = content;
   inputs[i].is_local = locally;
   inputs[i].is_awaited = locally;
@@ -78,6 +77,13 @@ inline enqueue(content, locally, fresh) {
 inline dequeue() {
   copy_input(inputs[0], inputs[1]);
   copy_input(inputs[1], no_input)
+}
+
+/* A transaction that waits for messages reorders the queue. Any order must be safe. */
+inline overtake() {
+  copy_input(overtaken, inputs[0]);
+  copy_input(inputs[0], inputs[1]);
+  copy_input(inputs[1], overtaken)
 }
 
 inline drop_local_inputs() {
@@ -100,6 +106,8 @@ inline send() {
 }
 
 #define RECEIPT (run_receipt -> run_receipt : (BUG == RECEIPT_FROM_STORE -> store.receipt : open.receipt))
+
+#define MAY_START(n) (inputs[n].messages != 0 && (!inputs[n].is_local || inputs[n].is_awaited || BUG == LATE_INPUT_RUNS))
 
 /* A local input does not read the receipt. */
 inline deliver_all(input) {
@@ -131,10 +139,10 @@ inline elide_channel_rows() {
 inline receive() {
   run_receipt = 0;
   elided = 0;
-  for (i : 1 .. count) {
-    deliver_all(inputs[0]);
-    dequeue()
-  }
+  do
+  :: inputs[0].is_running -> deliver_all(inputs[0]); dequeue()
+  :: else -> break
+  od;
   if
   :: elided != 0 -> elide_channel_rows()
   :: else
@@ -169,7 +177,7 @@ inline discard() {
   copy_view(open, store);
   is_in_flight = false;
   if
-  :: BUG != INPUT_SURVIVES_DISCARD -> drop_local_inputs()
+  :: BUG != RUN_SURVIVES_DISCARD -> inputs[0].is_running = false; inputs[1].is_running = false
   :: else
   fi;
   stop_awaiting()
@@ -196,7 +204,7 @@ inline remove_receipt() {
 }
 
 active proctype partition() {
-  byte count; /* of the messages that a run sends, or of the inputs that it takes */
+  byte count; /* of the messages that a run sends */
   byte limit; /* the messages after this one are blocked, or the run is full */
   do
   :: atomic {
@@ -204,7 +212,7 @@ active proctype partition() {
        if
        :: d_step { open.sent + count <= MESSAGES -> send() }
        :: d_step { open.sent + count <= MESSAGES && IS_CHANNEL_EMPTY && HAS_SPACE -> send(); enqueue(added, true, false) }
-       :: inputs[count - 1].messages != 0 ->
+       :: inputs[0].is_running ->
           select (limit : 0 .. MESSAGES);
           d_step { receive() }
        :: else
@@ -212,6 +220,9 @@ active proctype partition() {
        count = 0;
        limit = 0
      }
+  :: d_step { !inputs[0].is_running && MAY_START(0) -> inputs[0].is_running = true }
+  :: d_step { !inputs[0].is_running && MAY_START(0) && MAY_START(1) -> inputs[0].is_running = true; inputs[1].is_running = true }
+  :: d_step { !inputs[0].is_running && !HAS_SPACE -> overtake() }
   :: d_step { !is_in_flight -> seal_batch() }
   :: d_step { is_in_flight -> commit() }
   :: d_step { discard() }

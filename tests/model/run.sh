@@ -119,7 +119,7 @@ if [ "${1:-messages}" = messages ]; then
     check_fails "bundle, seeded bug $bug" bundle -DBUG=$bug
   done
   for bug in OVERTAKES_OUTBOX OVERTAKES_UNCOMMITTED ELIDES_ACROSS_BATCHES ELIDES_UNHANDLED ELIDES_ONLY_RECEIPT \
-    ELISION_ERASES_OLD_RECEIPT INPUT_SURVIVES_DISCARD PUSH_OVERTAKES_INPUT RECEIPT_FROM_STORE; do
+    ELISION_ERASES_OLD_RECEIPT RUN_SURVIVES_DISCARD LATE_INPUT_RUNS RECEIPT_FROM_STORE; do
     check_fails "local delivery, seeded bug $bug" local -DBUG=$bug
   done
 fi

@@ -8,6 +8,7 @@
 #include "actors/durable/host_calls.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
+#include "actors/durable/wire_status.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
@@ -144,7 +145,7 @@ private:
       auto code = found ? status::success : found.error().code;
       auto is_temporary = code == status::no_worker || code == status::partition_moved;
       if (!is_temporary || clock().now() >= start + std::min(timeout_ / 2, startup_wait_max))
-        return finish(std::move(found));
+        return finish(found ? std::move(found) : reveal_cause(found.error()));
       delayed_send(this, leader_poll_interval, local_task{[=, this] { serve_when_ready(message, start, finish); }});
     });
   }

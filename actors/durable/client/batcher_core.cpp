@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/durable/wire_status.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -9,14 +11,8 @@ namespace {
 /// Encodes like the first alternative of a `host_task`.
 using request_task = std::variant<request_batch>;
 
-/// Bounds of the exponential backoff after a failed attempt.
-constexpr millis retry_backoff_min{5}, retry_backoff_max{320};
-
 /// The attempt timeout doubles between these bounds. The minimum suits a dead leader, the maximum a slow handler.
 constexpr millis attempt_timeout_min{2000}, attempt_timeout_max{16'000};
-
-/// Added to the expiry of a batch's last request, because a new leader's clock may be ahead of our estimate.
-constexpr millis deadline_margin{5000};
 
 /// Our estimate follows the latest host, but must also follow a log clock that runs 5 % slow. Otherwise deadlines would
 /// drift ahead, and receipts would stay for hours.
@@ -270,8 +266,8 @@ void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_respon
     else
       complete_first_request(
         queue,
-        failure{responses[i].code, std::string{responses[i].payload.view()},
-                responses[i].code == status::proposal_queue_full ? backlog_retry_after : millis{0}},
+        reveal_cause({responses[i].code, std::string{responses[i].payload.view()},
+                      responses[i].code == status::proposal_queue_full ? backlog_retry_after : millis{0}}),
         now);
   if (responses.empty())
     return on_failure(queue, {status::errored, "the leader did not handle any request"}, /*is_final=*/false, now);
@@ -284,7 +280,7 @@ void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, 
   queue.retry_at = now
                    + std::max(exponential_backoff(retry_backoff_min, retry_backoff_max, queue.failures++),
                               with_jitter(error.retry_after, options_.id * last_attempt_));
-  queue.cause = std::move(error);
+  queue.cause = reveal_cause(std::move(error));
   if (!is_final)
     return;
   if (queue.sealed->tracker.may_be_applied()) {

@@ -25,7 +25,7 @@ static_assert(handler_source_names.size() == static_cast<std::size_t>(history_so
 
 /// A handler that misuses the API fails with the status of its mistake, such as `payload_too_large`.
 metric_outcome outcome_of_run(const actor_response& result) {
-  if (is_blocked(result))
+  if (is_blocked(result) || result.code == status::no_worker) // its transaction could not commit in time
     return metric_outcome::not_applied;
   auto usual = metric_outcome_of(result.code);
   return usual == metric_outcome::not_applied || usual == metric_outcome::unknown ? metric_outcome::failed : usual;
@@ -176,9 +176,11 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
   auto version = record_.state_version;
   auto& measured = context_.counters->operations->of(rows_.actor().type, message.type, static_cast<int>(outcome.kind));
   auto start = std::chrono::steady_clock::now();
-  auto verdict = find_verdict(message);
-  auto result = verdict ? *verdict : handlers_.run(message, sender, outcome, admission);
-  if (!verdict && is_applied(result))
+  const auto* verdict = find_verdict(message);
+  auto runs = verdict == nullptr || verdict->is_for_handler;
+  auto rejected = runs && verdict != nullptr ? std::optional{verdict->response.result().error()} : std::nullopt;
+  auto result = runs ? handlers_.run(message, sender, outcome, admission, std::move(rejected)) : verdict->response;
+  if (runs && is_applied(result))
     begin_transaction(source == history_source::request ? transaction_origin::request
                                                         : transaction_origin::accepted_work,
                       message, sender, result);
@@ -189,7 +191,8 @@ actor_response actor_batch::run_handler(history_source source, const packed& mes
   keep_span(std::move(span), result);
   record_input(source, message, sender, outcome, result);
   outcome_.duration = now() - started_at_;
-  if (record_.state_version != version) // now, because the next handler may destroy the result
+  // Now, because the next handler may destroy the result. A participant's state is final only after its last handler.
+  if (record_.state_version != version && !handlers_.is_participant())
     recheck_asks();
   return result;
 }

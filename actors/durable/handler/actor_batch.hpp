@@ -12,7 +12,7 @@ struct inbox_input {
   bool is_fresh = false; ///< False if the push may be older than a removed receipt.
 };
 
-/// What one run has sent to one actor of its own partition. No push has carried these, and no earlier message is open.
+/// What one run has sent to one actor of its own partition, while no earlier message was open.
 struct local_messages {
   durable_id sender;
   std::vector<envelope> envelopes = {};
@@ -69,7 +69,8 @@ struct transaction_request {
   std::optional<actor_response> delay = {}; ///< Set if it must wait for a unique key.
   bool has_stored_message = false;          ///< True if the outbox had an earlier message for a participant.
   std::optional<actor_response> blocked =
-    {}; ///< Set if such a message is blocked, so that a retry would not help soon.
+    {};                           ///< Set if such a message is blocked, so that a retry would not help soon.
+  bool handles_rejection = false; ///< True if the handler has asked for `context::transaction_rejection`.
 };
 
 /// The result of a transaction that has not committed, or of a snapshot read. When its input runs again, this takes the place
@@ -77,6 +78,7 @@ struct transaction_request {
 struct transaction_verdict {
   bytes subject;
   actor_response response;
+  bool is_for_handler = false; ///< If true, the handler does run again, and gets this as its `transaction_rejection`.
 };
 
 /// Everything that a batch needs from its host's state, as of its start.
@@ -93,6 +95,7 @@ struct batch_job {
   std::shared_ptr<const backlog> admission;
   index_catalog_ptr indexes;
   std::optional<transaction_verdict> verdict; ///< For the first input.
+  std::set<durable_id> closed_channels;       ///< For a prepare: the receivers to which it must not send.
   millis host_started_at = {};
   std::set<std::string> running_effects; ///< The `due_row` inputs whose attempt is still with the executor.
   bool follows_fence = false;            ///< True if a fenced batch of this actor may still be running.
@@ -245,8 +248,8 @@ private:
   // transactions.cpp
   actor_response read_snapshot(const actor_request& request);
   [[nodiscard]] bytes subject_of(const packed& message) const;
-  /// Returns the response that takes the place of this handler, if any.
-  [[nodiscard]] std::optional<actor_response> find_verdict(const packed& message) const;
+  /// Null unless the transaction of this handler has ended without a commit.
+  [[nodiscard]] const transaction_verdict* find_verdict(const packed& message) const;
   /// Starts a transaction if the handler that has just succeeded needs one. A repair or a backfill has no message.
   void begin_transaction(transaction_origin origin, const packed& message = {},
                          const std::optional<durable_id>& sender = {}, const actor_response& result = {});

@@ -5,6 +5,7 @@
 
 #include "actors/common/byte_order.hpp"
 #include "actors/durable/handler/actor_batch.hpp"
+#include "actors/durable/wire_status.hpp"
 
 namespace kommander::durable {
 
@@ -29,8 +30,10 @@ vote actor_batch::change_claims(const prepare_request& request) {
       return decline(vote_kind::rejected, status::invalid_argument, "the claim does not belong to this bucket");
     auto id = read_big_endian(std::string_view{parts->suffix}.substr(0, sizeof(std::uint64_t)));
     if (job_.indexes->version < id) // the claim would be removed as garbage
-      return decline(vote_kind::conflict, status::proposal_queue_full,
-                     "a new unique key is not in force in all partitions yet: retry later, and check the findings");
+      return decline(
+        vote_kind::conflict, status::proposal_queue_full,
+        with_cause(status::index_not_ready,
+                   "a new unique key is not in force in all partitions yet: retry later, and check the findings"));
     const auto* key = job_.indexes->find(id);
     if (key == nullptr) // it has been dropped
       continue;
@@ -38,7 +41,8 @@ vote actor_batch::change_claims(const prepare_request& request) {
       remove_claim(name);
     else if (!add_claim(name, request.origin == transaction_origin::backfill))
       return decline(vote_kind::rejected, status::rejected,
-                     fmt::format("another {} already has this value of the unique key {}", key->type, key->name));
+                     fmt::format("{}: another {} already has this value of the unique key {}", key->full_name(),
+                                 key->type, key->name));
   }
   outcome_.is_removal = changes.back().is_release; // `destroy` must pass on a full disk
   return {.kind = vote_kind::prepared, .size = rows_.size()};

@@ -24,6 +24,11 @@ void require_identity(detail::shape_source registered, const std::type_info& ide
                            + ", and the receiving handler takes the other one; use that one, or rename one of them"};
 }
 
+/// For a mistake in the program, which no caller can cause or avoid.
+[[noreturn]] void throw_bug(std::string reason) {
+  throw usage_error{{status::handler_failed, std::move(reason)}};
+}
+
 actor_response failure_response(status code, std::string reason) {
   return {code, bytes{truncate_reason(std::move(reason))}};
 }
@@ -309,10 +314,9 @@ void handler_invoker::ask(durable_id to, packed message) {
 void handler_invoker::check_receiver(const durable_id& to, const packed& message) const {
   const auto* type = context_.app->find(to.type);
   if (type == nullptr && !context_.is_standalone)
-    throw_if_error(invalid_argument("the type " + to.type + " of the receiver is not in spawn_durable; add it there"));
+    throw_bug("the type " + to.type + " of the receiver is not in spawn_durable; add it there");
   if (type != nullptr && type->find(message.type) == nullptr)
-    throw_if_error(
-      invalid_argument(describe_actor(to) + " does not take " + message.type + "; add it to its KOMMANDER_DURABLE"));
+    throw_bug(describe_actor(to) + " does not take " + message.type + "; add it to its KOMMANDER_DURABLE");
   throw_if_error(check_name("the name of the receiver", to.name));
   require_message_size("the message ", message);
 }
@@ -328,8 +332,7 @@ void handler_invoker::validate_and_post(durable_id to, packed message, std::uint
 
 void handler_invoker::reply(packed message, const std::type_info& identity) {
   if (!sender_)
-    throw_if_error(
-      invalid_argument("reply needs a message from a durable actor; a request from outside gets the handler's result"));
+    throw_bug("reply needs a message from a durable actor; a request from outside gets the handler's result");
   if (const auto* handler = context_.app->find_handler(*sender_, message.type))
     require_identity(handler->message_shape, identity);
   if (context_.app->find(sender_->type) == nullptr && !context_.is_standalone) // waits for a release that knows it
@@ -349,8 +352,7 @@ void handler_invoker::set_timer(std::string_view name, detail::timer_schedule sc
   require_alive(schedule.is == form::delay ? "send_after" : "a timer");
   const auto* handler = context_.app->find(self().type)->find(message.type);
   if (handler == nullptr)
-    throw_if_error(
-      invalid_argument("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE"));
+    throw_bug("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE");
   require_identity(handler->message_shape, identity);
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
@@ -402,8 +404,7 @@ void handler_invoker::emit(std::optional<std::string_view> name, std::optional<s
   if (handler != nullptr)
     require_identity(handler->shape, identity);
   else if (!context_.is_standalone)
-    throw_if_error(
-      invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
+    throw_bug("the effect " + effect.type + " has no handler; set one with durable_options::on_effect");
   if (const auto* taker = type->find_outcome(effect.type)) {
     require_identity(taker->message_shape, identity);
     require_alive("an effect with an outcome handler");

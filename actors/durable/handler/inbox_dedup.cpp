@@ -29,7 +29,7 @@ input_result actor_batch::handle(const inbox_input& input) {
   return deliver_all(sender, envelopes, receipt.number, stored ? stored->deadline : std::nullopt);
 }
 
-/// These were queued before their commit, and so before any push with them. There is no need to read the receipt.
+/// This run has started before their commit, and so before any push with them. There is no need to read the receipt.
 input_result actor_batch::handle(const local_messages& input) {
   return deliver_all(input.sender, input.envelopes, 0, std::nullopt);
 }

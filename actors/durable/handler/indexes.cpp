@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "actors/durable/handler/actor_batch.hpp"
+#include "actors/durable/wire_status.hpp"
 
 namespace kommander::durable {
 
@@ -76,8 +77,8 @@ void handler_invoker::change_index_entry(const index_definition& index, row_chan
 }
 
 input_result actor_batch::handle(const backfill_task& input) {
-  if (auto verdict = find_verdict({}))
-    return *std::move(verdict);
+  if (const auto* verdict = find_verdict({}))
+    return verdict->response;
   if (!record_.state)
     return actor_response{};
   const auto& index = *job_.indexes->find(input.index);
@@ -105,7 +106,8 @@ failure_or<std::vector<std::string>> actor_batch::current_entries(const index_de
 std::optional<actor_response> actor_batch::check_index_entry(const index_entry_id& entry) const {
   const auto* index = job_.indexes ? job_.indexes->find(job_.actor.type, entry.index) : nullptr;
   if (index == nullptr)
-    return actor_response{status::no_worker, bytes{"the index has been dropped during the query"}};
+    return actor_response{status::no_worker,
+                          bytes{with_cause(status::index_not_ready, "the index has been dropped during the query")}};
   auto entries = record_.state ? current_entries(*index) : std::vector<std::string>{};
   if (!entries)
     return actor_response::of(entries.error());

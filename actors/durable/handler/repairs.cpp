@@ -129,8 +129,8 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   auto state = patch_state(type, record_.state, is_set ? input.content : "{}");
   if (!state && (is_set || state.error().code == status::unknown_fields))
     return state.error();
-  if (auto verdict = find_verdict({}))
-    return verdict->result().error();
+  if (const auto* verdict = find_verdict({}))
+    return verdict->response.result().error();
   try {
     handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
   } catch (const usage_error& error) {

@@ -6,6 +6,7 @@
 #include "actors/durable/handler/actor_batch.hpp"
 #include "actors/durable/transaction/ballot.hpp"
 #include "actors/durable/transaction/wait_chain.hpp"
+#include "actors/durable/wire_status.hpp"
 
 namespace kommander::durable {
 
@@ -16,8 +17,14 @@ std::size_t enlisted_size(const packed& message) {
 }
 
 actor_response unenforced_key_error(const std::string& key) {
-  return {status::proposal_queue_full,
-          bytes{fmt::format("the unique key {} is not in force yet: retry later, and check the findings", key)}};
+  auto reason = fmt::format("the unique key {} is not in force yet: retry later, and check the findings", key);
+  return {status::proposal_queue_full, bytes{with_cause(status::index_not_ready, reason)}};
+}
+
+vote closed_channel_vote(const durable_id& sender, const durable_id& receiver) {
+  auto reason = fmt::format("an older transaction of {} waits until {} has handled its messages",
+                            describe_actor(sender), describe_actor(receiver));
+  return {vote_kind::conflict, {status::proposal_queue_full, bytes{with_cause(status::lock_conflict, reason)}}};
 }
 
 std::optional<failure> check_snapshot_names(const std::string& own, std::vector<std::string> names) {
@@ -88,10 +95,10 @@ bytes actor_batch::subject_of(const packed& message) const {
 }
 
 /// The first handler can be another one than before, as when an idempotency key has expired meanwhile.
-std::optional<actor_response> actor_batch::find_verdict(const packed& message) const {
+const transaction_verdict* actor_batch::find_verdict(const packed& message) const {
   if (!job_.verdict || handler_runs_ > 0 || !outcome_.results.empty() || job_.verdict->subject != subject_of(message))
-    return std::nullopt;
-  return job_.verdict->response;
+    return nullptr;
+  return &*job_.verdict;
 }
 
 void actor_batch::begin_transaction(transaction_origin origin, const packed& message,
@@ -121,6 +128,7 @@ void actor_batch::begin_transaction(transaction_origin origin, const packed& mes
   if (needs.unenforced_key)
     started->delay = unenforced_key_error(*needs.unenforced_key);
   started->enlisted = std::move(needs.enlisted);
+  started->handles_rejection = needs.handles_rejection;
   started->subject = subject_of(message);
   started->trace = handlers_.trace();
   if (snapshot_with_ == nullptr && record_.outbox_messages > 0)
@@ -169,6 +177,11 @@ vote actor_batch::run_enlisted(const prepare_request& request) {
   auto version = record_.state_version;
   vote cast{vote_kind::prepared};
   std::size_t messages_size = 0;
+  auto measure = [&] {
+    auto state_size = record_.state && record_.state_version != version ? record_.state->size() : 0;
+    cast.size = messages_size + cast.response.payload.size() + state_size + rows_.size();
+    return check_transaction_size(cast.size);
+  };
   for (const auto& message : request.messages) {
     if (auto full = is_request && !is_read({message}) ? check_outbox() : std::nullopt)
       return {vote_kind::rejected, *std::move(full)};
@@ -186,11 +199,16 @@ vote actor_batch::run_enlisted(const prepare_request& request) {
       cast.response = std::move(result);
     else
       messages_size += enlisted_size(message);
-    auto state_size = record_.state && record_.state_version != version ? record_.state->size() : 0;
-    cast.size = messages_size + cast.response.payload.size() + state_size + rows_.size();
-    if (auto oversized = check_transaction_size(cast.size))
+    if (auto oversized = measure())
       return *std::move(oversized);
   }
+  if (record_.state_version != version)
+    recheck_asks();
+  if (auto oversized = measure())
+    return *std::move(oversized);
+  for (const auto& receiver : outcome_.post_commit.receivers)
+    if (job_.closed_channels.contains(receiver))
+      return closed_channel_vote(rows_.actor(), receiver);
   if (job_.indexes)
     cast.claims = claim_changes(*job_.indexes, rows_.changes());
   return cast;

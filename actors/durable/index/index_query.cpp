@@ -5,6 +5,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/durable/storage/actor_rows.hpp"
+#include "actors/durable/wire_status.hpp"
 #include "kommander/detail/page_merger.hpp"
 
 namespace kommander::durable {
@@ -19,22 +20,24 @@ row_kind row_kind_of(index_source source) {
   }
 }
 
-/// The first two errors pass by themselves after a node's start, so they have a status that the inspector retries.
+/// It passes by itself after a node's start, so it travels as a status that the inspector retries.
+failure index_not_ready(std::string_view reason) {
+  return {status::no_worker, with_cause(status::index_not_ready, reason)};
+}
+
 failure_or<std::string> prefix_if_ready(const index_query& request, const index_state& state, millis salvage_time) {
   auto name = (request.type + '.' + request.index).substr(0, durable_name_bytes_max);
   const auto* index = state.catalog.find(request.type, request.index);
   if (index == nullptr)
-    return failure{status::no_worker, fmt::format("the cluster has no index {}: start a node whose release declares "
-                                                  "it, check that no other release retires it, and check the findings",
-                                                  name)};
+    return index_not_ready(
+      fmt::format("the cluster has no index {}: start a node whose release declares it, check that "
+                  "no other release retires it, and check the findings",
+                  name));
   auto lacks_claims =
     request.source != index_source::entries && index->is_unique && !has_all_claims(*index, state, salvage_time);
   if (state.backfills.contains(index->id) || lacks_claims || (request.id != 0 && request.id != index->id))
-    return failure{
-      status::no_worker,
-      fmt::format("the index {} is still being built: retry later. To see its progress: kommanderctl actor "
-                  "indexes",
-                  name)};
+    return index_not_ready(fmt::format(
+      "the index {} is still being built: retry later. To see its progress: kommanderctl actor indexes", name));
   if (index->digest != request.digest)
     return failure{
       status::schema_conflict,

@@ -55,8 +55,11 @@ struct local_origin {
 struct transaction_history {
   std::uint64_t started_at = 0; ///< See `transaction_id`.
   std::uint64_t conflicts = 0;
-  bool has_yielded = false; ///< True if messages have overtaken it since its last backoff.
   std::optional<transaction_verdict> verdict = {};
+  // Once it has had to wait for earlier messages:
+  std::set<durable_id> awaited = {}; ///< Its participants.
+  std::uint64_t cutoff = started_at; ///< Only older work may overtake it, or send them further messages.
+  bool has_yielded = false;          ///< True if inputs have overtaken it since its last backoff.
 };
 
 struct queued_input {
@@ -99,6 +102,7 @@ struct running {
   run_class kind;
   std::shared_ptr<batch_job> job;
   input_list inputs = {}; ///< Empty if the run is discarded, because it may have seen a batch that has failed.
+  std::set<durable_id> spilled_to = {}; ///< Receivers of the open messages that have reached the store since its start.
 };
 
 /// Waits for its finished runs, so that a busy actor writes its state once for many inputs.

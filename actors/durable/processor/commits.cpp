@@ -146,6 +146,8 @@ void processor::on_unstaged(const staging_area::staged_row& message) {
     require_invariant(sender->cached->record.outbox_messages > 0, "a record counts its staged messages");
     sender->cached->record.uncount_message(message.change.value->size());
   }
+  if (auto* run = std::get_if<phase::running>(&sender->state); run != nullptr && !message.is_obsolete)
+    run->spilled_to.insert(consume_id(id).value());
   if (!sender->repairs.empty() && sender->is<phase::blocked>())
     schedule(*sender);
 }
@@ -191,11 +193,6 @@ void processor::on_discarded(const failure& error) {
         requeue(run);
       decide(run, error);
     }
-  }
-  for (auto* actor : actors_.all_active()) {
-    drop_local_inputs(*actor);
-    if (const auto* queued = std::get_if<phase::queued>(&actor->state); queued && queued->kind == run_class::local)
-      schedule(*actor);
   }
 }
 

@@ -2,6 +2,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/durable/processor/processor.hpp"
+#include "actors/durable/wire_status.hpp"
 
 namespace kommander::durable {
 
@@ -18,11 +19,40 @@ constexpr millis conflict_time_max = std::chrono::seconds{5};
 constexpr millis conflict_backoff{2}, conflict_backoff_max{32};
 constexpr int backoff_age_divisor = 4;
 
+/// How long a transaction waits for earlier messages until later work first overtakes it.
+constexpr millis cutoff_delay_min{50};
+
 const failure attempt_aborted{status::errored, "the transaction attempt was aborted"};
 
 /// True if someone waits for the result, and retries the input or reports its error.
 bool has_caller(const actor_input& input) {
   return std::holds_alternative<request_batch>(input) || std::holds_alternative<repair_actor>(input);
+}
+
+/// True if the client gives the request up before `time`.
+bool expires_before(const actor_input& input, millis time) {
+  const auto* batch = std::get_if<request_batch>(&input);
+  return batch != nullptr && !batch->subscription && batch->deadline - deadline_margin < time;
+}
+
+/// False if the same transaction may commit later.
+bool is_rejection(const actor_response& verdict) {
+  return !is_applied(verdict) && !is_blocked(verdict) && verdict.code != status::disk_full
+         && verdict.code != status::no_worker;
+}
+
+/// Selects the inputs that go ahead of a transaction that waits for messages: older messages, older transactions that
+/// have been overtaken themselves, and reads, which send nothing.
+bool may_overtake(const queued_input& input, std::uint64_t cutoff, const application& app) {
+  if (const auto* incoming = std::get_if<inbox_input>(input.content.get()))
+    return incoming->content.envelopes.front().position.number < cutoff;
+  if (input.transaction)
+    return input.transaction->started_at < cutoff;
+  const auto* batch = std::get_if<request_batch>(input.content.get());
+  return batch != nullptr && std::ranges::all_of(batch->requests, [&](const actor_request& each) {
+           const auto* handler = app.find_handler(batch->actor, each.message.type);
+           return handler != nullptr && handler->is_read;
+         });
 }
 
 vote unreachable_vote(const durable_id& participant, const failure& error) {
@@ -34,18 +64,22 @@ vote unreachable_vote(const durable_id& participant, const failure& error) {
 
 // -- preparing --------------------------------------------------------------------------------------------------------
 
-void processor::begin_attempt(finished_run& run, const batch_job& job) {
+transaction_history& processor::history_of(queued_input& input) {
+  if (!input.transaction)
+    input.transaction = std::make_shared<transaction_history>(transaction_history{io_.context->now().time});
+  return *input.transaction;
+}
+
+void processor::begin_attempt(finished_run& run, const std::set<durable_id>& spilled_to) {
   require_invariant(run.inputs.size() == 1 && run.actor.finished.size() == 1, "a transaction has a run of its own");
   auto& input = run.inputs.front();
   auto& request = *run.outcome.transaction;
-  if (!input.transaction)
-    input.transaction = std::make_shared<transaction_history>(transaction_history{io_.context->now().time});
-  input.transaction->verdict.reset();
+  history_of(input).verdict.reset();
   if (request.blocked && !has_caller(*input.content))
     return rerun_with_verdict(run, *request.blocked);
   if (request.delay)
     return retry_transaction(run, *request.delay);
-  if (follows_open_message(run, job))
+  if (follows_open_message(run, spilled_to))
     return await_earlier_messages(run);
   const transaction_id id{input.transaction->started_at, io_.context->new_version()};
   const auto* batch = std::get_if<request_batch>(input.content.get());
@@ -86,15 +120,15 @@ bool processor::prepare_claims(open_attempt& attempt) {
 
 /// Enlisted messages must not overtake sent ones. To wait for those with a lock could deadlock, since their handlers may
 /// need this actor in turn.
-bool processor::follows_open_message(const finished_run& run, const batch_job& job) const {
+bool processor::follows_open_message(const finished_run& run, const std::set<durable_id>& spilled_to) const {
   const auto& request = *run.outcome.transaction;
   if (request.has_stored_message)
     return true;
-  if (job.staged.messages == 0 || request.enlisted.empty() || request.origin == transaction_origin::snapshot_read)
+  if (request.origin == transaction_origin::snapshot_read)
     return false;
-  if (job.spills != outbox_.staged().spills()) // one may have reached the store after the run had looked
-    return true;
   for (const auto& each : request.enlisted) {
+    if (spilled_to.contains(each.participant)) // it may have reached the store after the run had looked
+      return true;
     auto prefix = name_of(row_kind::outbox, *run.actor.id, encode_id(each.participant));
     for (const auto* message : outbox_.staged().find_all(prefix))
       if (!message->is_obsolete)
@@ -192,7 +226,9 @@ void processor::conclude_attempt(std::uint64_t id, const vote& result) {
 void processor::commit_attempt(std::uint64_t id, open_attempt& attempt) {
   auto& coordinator = *attempt.coordinator;
   if (attempt.indexes != indexes_.active())
-    return retry_transaction(abort_attempt(id), {status::proposal_queue_full, bytes{"the indexes have changed"}});
+    return retry_transaction(
+      abort_attempt(id),
+      {status::proposal_queue_full, bytes{with_cause(status::index_not_ready, "the indexes have changed")}});
   auto needs_space = [](const finished_run* run) { return run->outcome.needs_space(); };
   if (takes_only_removals() && (needs_space(&coordinator) || std::ranges::any_of(attempt.local, needs_space)))
     return rerun_with_verdict(abort_attempt(id), actor_response::of(disk_full_->error));
@@ -275,11 +311,11 @@ void processor::serve_abort_query(task_slot slot, const abort_query& query) {
 void processor::retry_transaction(finished_run& run, const actor_response& conflict) {
   auto& history = *run.inputs.front().transaction;
   auto age = io_.now() - time_of(hlc_timestamp{history.started_at});
-  if (age >= conflict_time_max)
-    return fail_transaction(run, {status::no_worker, std::string{conflict.payload.view()}});
-  count_attempt(run, {.conflicts = 1});
   auto delay = exponential_backoff(conflict_backoff, history.conflicts++,
                                    std::max(conflict_backoff_max, age / backoff_age_divisor));
+  if (age >= conflict_time_max || expires_before(*run.inputs.front().content, io_.now() + delay))
+    return fail_transaction(run, {status::no_worker, std::string{conflict.payload.view()}}, delay);
+  count_attempt(run, {.conflicts = 1});
   auto jitter = io_.context->random() % static_cast<std::uint64_t>(delay.count());
   attempts_.back_off(*run.actor.id, io_.now() + delay - millis{static_cast<millis::rep>(jitter)});
   run.actor.is_backing_off = true;
@@ -287,22 +323,28 @@ void processor::retry_transaction(finished_run& run, const actor_response& confl
   decide(run, attempt_aborted);
 }
 
-/// The participant may in turn be waiting for this actor to handle a message, so the queued ones must overtake the
-/// transaction. But their handlers may send further messages, so that alternates with the growing backoff.
+/// The participant may in turn be waiting for this actor, so other work must be able to overtake the transaction. But that
+/// can send further messages, so only work from before the cutoff may. The cutoff moves each time the wait has doubled.
 void processor::await_earlier_messages(finished_run& run) {
-  auto& inputs = run.actor.inputs;
-  auto may_overtake = [](const queued_input& each) { // those that messages have overtaken get their turn too
-    return std::holds_alternative<inbox_input>(*each.content) || each.transaction != nullptr;
-  };
   auto& history = *run.inputs.front().transaction;
-  history.has_yielded =
-    !history.has_yielded && run.kind != run_class::repair && std::ranges::any_of(inputs, may_overtake);
+  for (const auto& each : run.outcome.transaction->enlisted)
+    history.awaited.insert(each.participant);
+  auto cutoff = time_of(hlc_timestamp{history.cutoff});
+  if (io_.now() >= cutoff + std::max(cutoff_delay_min, cutoff - time_of(hlc_timestamp{history.started_at})))
+    history.cutoff = io_.context->now().time;
+  cleanup_.hurry(); // an acknowledged message counts as open until its row is removed
+  auto& inputs = run.actor.inputs;
+  auto overtakes = [&](const queued_input& each) { return may_overtake(each, history.cutoff, *io_.context->app); };
+  // Yields alternate with backoffs, or two waiting transactions would overtake each other without a pause.
+  history.has_yielded = !history.has_yielded && run.kind != run_class::repair && std::ranges::any_of(inputs, overtakes);
   if (!history.has_yielded)
     return retry_transaction(
-      run, {status::proposal_queue_full, bytes{"a participant has not handled an earlier message of this actor yet"}});
+      run,
+      {status::proposal_queue_full,
+       bytes{with_cause(status::lock_conflict, "a participant has not handled an earlier message of this actor yet")}});
   input_list overtaking;
   for (auto next = inputs.begin(); next != inputs.end();)
-    if (auto each = next++; may_overtake(*each))
+    if (auto each = next++; overtakes(*each))
       overtaking.splice(overtaking.end(), inputs, each);
   count_attempt(run, {.conflicts = 1});
   requeue(run);
@@ -311,9 +353,15 @@ void processor::await_earlier_messages(finished_run& run) {
 }
 
 /// A client retries a request until its timeout. Any other input waits in its row, where an operator sees the reason.
-void processor::fail_transaction(finished_run& run, const failure& error) {
+///
+/// If no retry would follow in time, the error becomes the request's response. That is committed with a receipt, so the
+/// caller learns the cause, and that the request is not applied, instead of an unknown outcome.
+void processor::fail_transaction(finished_run& run, const failure& error, millis backoff) {
   count_attempt(run, {.failures = 1});
-  if (has_caller(*run.inputs.front().content))
+  const auto& input = *run.inputs.front().content;
+  if (expires_before(input, io_.now() + std::max(backoff, retry_backoff_max)))
+    rerun_with_verdict(run, actor_response::of(error));
+  else if (has_caller(input))
     decide(run, error);
   else
     rerun_with_verdict(run, {status::proposal_queue_full, bytes{error.message}});
@@ -324,7 +372,9 @@ void processor::rerun_with_verdict(finished_run& run, actor_response response) {
   // These causes lie outside this actor, so they must neither fail its input nor pass for its own suspension.
   if ((is_blocked(response) || response.code == status::disk_full) && !has_caller(*input.content))
     response.code = status::proposal_queue_full;
-  input.transaction->verdict = {run.outcome.transaction->subject, std::move(response)};
+  const auto& request = *run.outcome.transaction;
+  auto is_for_handler = request.handles_rejection && is_rejection(response);
+  input.transaction->verdict = {request.subject, std::move(response), is_for_handler};
   run.actor.prefers_inputs = true;
   requeue(run);
   decide(run, attempt_aborted);

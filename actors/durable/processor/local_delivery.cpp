@@ -1,7 +1,10 @@
 // Handles a message within the partition in its sender's commit batch.
 //
 // Both runs write what they would for any message: an outbox row and an inbox receipt. If they meet in one batch, the
-// two rows are elided. Otherwise the channel takes over, so a local delivery may be dropped or be late at any point.
+// two rows are elided. Otherwise the channel takes over, so a local delivery may be dropped at any point.
+//
+// A run takes a local message only while its sender's batch is open. No push can have carried the message by then, so
+// the run needs no receipt, in whatever order the inputs have waited. Any later push finds the receipt that this run writes.
 #include <climits>
 
 #include "actors/durable/processor/processor.hpp"
@@ -26,6 +29,8 @@ constexpr std::size_t uncommitted_rows_max = 1024;
 /// False if the actor must wait for the verdicts of its finished runs, or for a transaction.
 bool processor::may_run_ahead(const activation& actor) {
   if (actor.is_backing_off || locks_.find(*actor.id) != nullptr)
+    return false;
+  if (!actor.inputs.empty() && actor.inputs.front().transaction) // it cannot start in a run with a local message
     return false;
   std::size_t rows = 0;
   for (const auto& run : actor.finished) {
@@ -112,16 +117,16 @@ void processor::stop_awaiting(queued_input& input) {
     --open_.awaited_deliveries;
 }
 
-void processor::drop_local_inputs(activation& actor) {
-  for (auto next = actor.inputs.begin(); next != actor.inputs.end();) {
-    if (class_of(*next->content) != run_class::local) {
-      ++next;
-      continue;
-    }
-    stop_awaiting(*next);
-    release(actor, *next);
-    next = actor.inputs.erase(next);
-  }
+bool processor::drop_local_inputs(activation& actor, local_inputs which) {
+  auto dropped = actor.inputs.remove_if([&](queued_input& each) {
+    if (class_of(*each.content) != run_class::local
+        || (which == local_inputs::late && each.origin.batch == open_.number))
+      return false;
+    stop_awaiting(each);
+    release(actor, each);
+    return true;
+  });
+  return dropped > 0;
 }
 
 } // namespace kommander::durable

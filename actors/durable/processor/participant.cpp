@@ -1,17 +1,19 @@
 // The participant's side of a transaction (../transaction/README.md): admits prepares by wait-die, and takes decisions.
 #include "actors/durable/processor/processor.hpp"
+#include "actors/durable/wire_status.hpp"
 
 namespace kommander::durable {
 
 namespace {
 
 vote conflict_at(const durable_id& actor) {
-  return {vote_kind::conflict,
-          {status::proposal_queue_full, bytes{"other transactions keep " + describe_actor(actor) + " locked"}}};
+  auto reason = with_cause(status::lock_conflict, "other transactions keep " + describe_actor(actor) + " locked");
+  return {vote_kind::conflict, {status::proposal_queue_full, bytes{std::move(reason)}}};
 }
 
 vote stalled_at(const durable_id& actor, const actor_lock& lock) {
-  return {vote_kind::unavailable, {status::no_worker, bytes{describe_lock(actor, lock)}}};
+  return {vote_kind::unavailable,
+          {status::no_worker, bytes{with_cause(status::lock_conflict, describe_lock(actor, lock))}}};
 }
 
 /// Wait-die (Rosenkrantz, Stearns and Lewis, 1978): only an older transaction waits, so no cycle can form.
@@ -151,7 +153,8 @@ void processor::on_stalled(const durable_id& id, const actor_lock& lock) {
   decline_prepares(
     *actor, [](const transaction_id&) { return true; }, stalled_at(id, lock));
   for (const auto& input : std::exchange(actor->repairs, {})) {
-    reject(input, {status::proposal_queue_full, describe_lock(id, lock) + "; resolve the findings, and retry"});
+    reject(input, {status::proposal_queue_full,
+                   with_cause(status::lock_conflict, describe_lock(id, lock) + "; resolve the findings, and retry")});
     release(*actor, input);
   }
   schedule(*actor);

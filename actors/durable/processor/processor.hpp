@@ -51,6 +51,9 @@ private:
 
   enum class startup : std::uint8_t { disabled, opening, loading_shared_rows, spilling, complete };
 
+  /// A local message is late once the batch of its sender is no longer open.
+  enum class local_inputs : std::uint8_t { all, late };
+
   /// A commit batch, from its first run until its outcome is known. It is *open* until it is proposed.
   struct pending_commit {
     std::uint64_t number = 1; ///< Counts this processor's batches.
@@ -122,11 +125,13 @@ private:
   void deliver_locally(finished_run& run);
   void elide_channel_rows(const queued_input& input, finished_run& receiver);
   void stop_awaiting(queued_input& input);
-  void drop_local_inputs(activation& actor);
+  /// Leaves them to their channels. Returns false if there was none.
+  bool drop_local_inputs(activation& actor, local_inputs which = local_inputs::all);
 
   // coordinator.cpp
-  void begin_attempt(finished_run& run, const batch_job& job);
-  [[nodiscard]] bool follows_open_message(const finished_run& run, const batch_job& job) const;
+  transaction_history& history_of(queued_input& input);
+  void begin_attempt(finished_run& run, const std::set<durable_id>& spilled_to);
+  [[nodiscard]] bool follows_open_message(const finished_run& run, const std::set<durable_id>& spilled_to) const;
   bool prepare_claims(open_attempt& attempt);
   void send_prepare(prepare_request request);
   void send_remote_prepare(const std::shared_ptr<const prepare_request>& request);
@@ -138,7 +143,7 @@ private:
   void abort_at(const durable_id& participant, std::uint64_t attempt);
   void retry_transaction(finished_run& run, const actor_response& conflict);
   void await_earlier_messages(finished_run& run);
-  void fail_transaction(finished_run& run, const failure& error);
+  void fail_transaction(finished_run& run, const failure& error, millis backoff = {});
   void rerun_with_verdict(finished_run& run, actor_response response);
   void on_attempt_completed(const finished_run& run);
   void count_attempt(const finished_run& run, type_metrics ending);

@@ -56,6 +56,15 @@ std::uint64_t oldest_pushed_number(const input_list& inputs) {
   return oldest;
 }
 
+/// A younger transaction must not add to the messages that one of this actor waits for, or that one could starve.
+std::set<durable_id> channels_closed_to(const transaction_id& transaction, const activation& actor) {
+  std::set<durable_id> closed;
+  for (const auto& each : actor.inputs)
+    if (each.transaction && each.transaction->cutoff < transaction.started_at)
+      closed.insert_range(each.transaction->awaited);
+  return closed;
+}
+
 /// Implements a job. A deferred run has no results.
 batch_outcome run_unless_full(const host_context& context, const batch_job& job, std::atomic<std::size_t>& memory) {
   if (memory >= queue_memory_bytes_max)
@@ -148,6 +157,8 @@ void processor::start_runs() {
 }
 
 void processor::start_run(activation& actor) {
+  if (drop_local_inputs(actor, local_inputs::late)) // a push may have delivered them already
+    return schedule(actor);
   phase::running run{std::get<phase::queued>(actor.state).kind, nullptr};
   require_invariant(actor.finished.empty() || run.kind == run_class::local,
                     "only a local message makes an actor run on uncommitted changes");
@@ -186,6 +197,8 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
   job->indexes = indexes_.active();
   if (const auto& earlier = inputs.front().transaction)
     job->verdict = earlier->verdict;
+  if (const auto* prepare = std::get_if<prepare_input>(inputs.front().content.get()))
+    job->closed_channels = channels_closed_to(prepare->content.id, actor);
   for (const auto& name : actor.due_rows)
     if (effects_.contains(name))
       job->running_effects.insert(name);
@@ -220,8 +233,9 @@ finished_run& processor::end_run(activation& actor) {
 }
 
 void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& result) {
-  auto job = std::get<phase::running>(actor.state).job;
-  auto has_outdated_indexes = job->indexes != indexes_.active();
+  auto& running = std::get<phase::running>(actor.state);
+  auto has_outdated_indexes = running.job->indexes != indexes_.active();
+  auto spilled_to = std::move(running.spilled_to);
   auto& run = end_run(actor);
   if (!result)
     return decide(run, result.error());
@@ -231,6 +245,7 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
   if (outcome.results.empty() || has_outdated_indexes)
     return defer(run);
   if (outcome.transaction && run.kind == run_class::local) { // it may have seen uncommitted changes
+    history_of(run.inputs.front());                          // keeps further local messages from doing this again
     requeue(run);
     drop_local_inputs(actor);
     return decide(run, {status::errored, "the run has been deferred"});
@@ -243,7 +258,7 @@ void processor::on_run_finished(activation& actor, failure_or<batch_outcome>& re
   if (!actor.cached)
     actor.cached = std::move(outcome.loaded);
   if (outcome.transaction)
-    return begin_attempt(run, *job);
+    return begin_attempt(run, spilled_to);
   if (const auto* cast = std::get_if<vote>(&outcome.results.front()); cast && cast->kind == vote_kind::prepared) {
     const auto& prepare = std::get<prepare_input>(*run.inputs.front().content);
     on_locked(actor, prepare.content.id);

@@ -29,6 +29,12 @@ public:
   /// Runs `callback` once all earlier changes are applied, along with an entry that is proposed after this call.
   void after_commit(millis delay, std::function<void()> callback);
 
+  /// Ends the delay of the changes that are queued.
+  void hurry() noexcept {
+    if (in_flight_ < items_.size())
+      flush_at_ = {};
+  }
+
   /// True if the changes need a commit batch of their own now.
   bool is_due();
 

@@ -73,7 +73,12 @@ CAF_TEST(the bank finds a cache that survives a discard) {
 }
 
 CAF_TEST(the bank finds a local message that survives a discard) {
-  CAF_CHECK_NOT_EQUAL(first_complaint("local-inputs-kept-after-discard"), "");
+  CAF_CHECK_NOT_EQUAL(first_complaint("late-local-message-runs"), "");
+}
+
+CAF_TEST(a test finds a local message that runs after its own push) {
+  check_found_by("late-local-message-runs", "durable_local_delivery",
+                 "a local message that its own push has overtaken is handled once");
 }
 
 CAF_TEST(the bank finds a local message that overtakes an open one) {
@@ -235,8 +240,12 @@ CAF_TEST(the histories show bugs in transactions) {
 CAF_TEST(tests find transactions that messages block or starve) {
   check_found_by("messages-never-overtake", "durable_transactions",
                  "crossing transactions that also send messages do not block each other");
-  check_found_by("messages-always-overtake", "durable_transactions",
+  check_found_by("later-messages-overtake", "durable_transactions",
                  "a stream of messages through the coordinator does not starve its transaction");
+  check_found_by("awaited-channel-stays-open", "durable_transactions",
+                 "transactions that make the coordinator send messages do not starve its own");
+  check_found_by("cutoff-never-moves", "durable_transactions",
+                 "a transaction lets later work pass if the message that it waits for needs that");
 }
 
 CAF_TEST(tests find bugs in unique keys) {

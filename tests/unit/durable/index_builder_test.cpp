@@ -4,6 +4,7 @@
 #include "tests/unit/durable/manual_partition.hpp"
 
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/wire_status.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace index_builder_test {
@@ -61,8 +62,10 @@ struct indexed_partition : manual_partition {
                         .first_hash = range.first,
                         .last_hash = range.last};
     auto found = serve_index_query(request, {}, rows);
-    if (!found)
-      return found.error().message.substr(0, found.error().message.find(':'));
+    if (!found) {
+      auto reason = reveal_cause(found.error()).message;
+      return reason.substr(0, reason.find(':'));
+    }
     std::string names;
     for (const auto& position : found->positions)
       names += std::string{actor_at(position)} + ' ';

@@ -133,7 +133,7 @@ CAF_TEST(a lone actor is destroyed and has the limits of a cluster) {
   std::string large(durable_state_bytes_max, 'x');
   CAF_CHECK(code_of(x.call(note{large})) == status::payload_too_large);
   CAF_CHECK(code_of(x.run([&](probe& self, context&) { self.notes = {large}; })) == status::payload_too_large);
-  CAF_CHECK(code_of(x.run([](probe&, context& here) { here.reply(note{}); })) == status::invalid_argument);
+  CAF_CHECK(code_of(x.run([](probe&, context& here) { here.reply(note{}); })) == status::handler_failed);
   CAF_CHECK(says(x.run([](probe&, context& here) { here.send_after("t", 1s, mail{}); }), "mail"));
   must(x.run([](probe&, context& here) { here.destroy(); }));
   CAF_CHECK(!x.exists() && x.timers().empty() && x.state().rows.empty());

@@ -177,6 +177,49 @@ CAF_TEST(a batch does not wait long for a slow receiver and the push is then a d
   CAF_CHECK_EQUAL(sum_of(bob), 2);
 }
 
+CAF_TEST(a local message that its own push has overtaken is handled once) {
+  const auto ray = probe_of(1);
+  routes_calls = false;
+  use_channels(quin);
+  run(send_notes(quin, ray, {"open"}));
+  auto open_push = std::exchange(open.calls, {}).at(0);
+  held_type = "probe";
+  auto transaction =
+    give(batch_of(quin, script_of([&](probe&, context& here) { here.transact<probe>(ray.name, note{"enlisted"}); })));
+  give(send_notes(pia, quin, {"fee"}));
+  auto slow_handler = held.at(0), sender = held.at(1);
+  held.clear();
+  release_held();
+  run_or_hold(sender); // the message now waits behind the transaction, which will have to wait for the open one
+  pass_time(local_delivery_wait);
+  route(std::exchange(open.calls, {}).at(0));
+  run_or_hold(slow_handler);
+  pass_time(1ms);
+  route(open_push);
+  drain_channels();
+  CAF_CHECK(status_of(transaction) == status::success);
+  CAF_CHECK_EQUAL(notes(quin) + ", " + notes(ray), "fee, open enlisted");
+}
+
+CAF_TEST(local messages do not keep a transaction from starting) {
+  auto send_note = [&](std::size_t number) { return queue(send_notes(probe_of(number), quin, {"n"})); };
+  held_type = "probe";
+  send_note(0);
+  work();
+  auto transaction =
+    queue(batch_of(quin, script_of([](probe&, context& here) { here.transact<tally>("bob", add{1}); })));
+  std::size_t rounds = 0;
+  for (; rounds < 20 && status_of(transaction) == status::pending; ++rounds) {
+    send_note(rounds + 1);
+    for (const auto& each : std::exchange(held, {})) {
+      each.run();
+      each.on_done();
+    }
+    commit();
+  }
+  CAF_CHECK_LESS(rounds, 20U);
+}
+
 CAF_TEST(a blocked local message waits in its channel) {
   run(batch_of(quin, note{"0"}));
   repair(quin, repair_kind::suspend);

@@ -7,6 +7,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/wire_status.hpp"
 #include "tests/unit/durable/manual_cluster.hpp"
 
 namespace transactions_test {
@@ -59,6 +60,10 @@ struct wallet {
   void on(const outcome_of<act>& result) {
     result.ignore();
     log += result.reason();
+  }
+
+  void on(const outcome_of<await_cents, std::int64_t>& result) {
+    log += result.ok() ? "saw " + std::to_string(result.value()) + ' ' : result.reason();
   }
 
   std::int64_t on(const await_cents& order) const {
@@ -196,6 +201,29 @@ CAF_TEST(a const handler is a condition that does not wait) {
   CAF_CHECK_EQUAL(balances(), "2 5 5 0");
 }
 
+CAF_TEST(a waiting ask sees a participant only after its last enlisted message) {
+  for (const auto& name : {amy, bob})
+    must(x.call<wallet>(ben, act_of([name](wallet&, context& here) { here.ask<wallet>(name, await_cents{5}); })));
+  x.run_for(1s);
+  must(run(transaction({{amy, 9}, {bob, 9}, {amy, -9}, {bob, -9}})));
+  x.run_for(1s);
+  CAF_CHECK_EQUAL(must(x.call<wallet>(ben, get_log{})), "");
+  must(run(transaction({{amy, 9}, {bob, 9}, {amy, -3}, {bob, -3}})));
+  x.run_for(1s);
+  CAF_CHECK_EQUAL(must(x.call<wallet>(ben, get_log{})), "saw 6 saw 6 ");
+}
+
+CAF_TEST(a mistake in the program is a failure of the handler and not of the request) {
+  auto code_after = [&](std::function<void(wallet&, context&)> action) {
+    return code_of(run(act_of(std::move(action))));
+  };
+  CAF_CHECK(code_after([](wallet&, context& here) { here.emit(adjust{}); }) == status::handler_failed);
+  CAF_CHECK(code_after([](wallet&, context& here) { here.send_after("t", 1s, note{}); }) == status::handler_failed);
+  CAF_CHECK(code_after([](wallet&, context& here) { here.send<probe>("p", note{}); }) == status::handler_failed);
+  CAF_CHECK(code_after([](wallet&, context& here) { here.transact<probe>("p", note{}); }) == status::handler_failed);
+  CAF_CHECK(code_after([](wallet&, context& here) { here.send<wallet>("", adjust{}); }) == status::invalid_argument);
+}
+
 CAF_TEST(an idempotency key covers the whole transaction) {
   auto pay = transaction({{bob, 3}}), overdraw = transaction({{bob, -5}});
   for (auto i = 0; i < 2; ++i) {
@@ -272,6 +300,32 @@ CAF_TEST(a transaction waits as long as an earlier message is blocked) {
   must(x.repair({{"wallet", bob}, repair_kind::resume}));
   x.wait_until_idle();
   CAF_CHECK_EQUAL(must(x.call<wallet>(bob, get_log{})), "1 2 ");
+}
+
+CAF_TEST(a request that waits for a message until its timeout gets a lock conflict and delays no read) {
+  must(x.repair({{"wallet", bob}, repair_kind::suspend}));
+  must(run(act_of([&](wallet&, context& here) { here.send<wallet>(bob, adjust{1}); })));
+  auto open = x.call_async<wallet>(ann, transaction({{bob, 2}}), {.node = anns_node});
+  x.run_for(200ms);
+  auto read = x.call_async<wallet>(ann, await_cents{}, {.node = bobs_node});
+  x.run_for(500ms);
+  CAF_CHECK(read->done());
+  auto result = x.await(open);
+  CAF_CHECK(code_of(result) == status::lock_conflict && says(result, "has not handled an earlier message"));
+  must(x.repair({{"wallet", bob}, repair_kind::resume}));
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(balances(), "0 0 1 0");
+}
+
+CAF_TEST(a transaction lets later work pass if the message that it waits for needs that) {
+  auto notify_bob = act_of([&](wallet&, context& here) { here.send<wallet>(bob, adjust{100}); });
+  auto enlist_ann = act_of([&](wallet&, context& here) { here.transact<wallet>(ann, notify_bob); });
+  x.network->set_faults({0, 0, 0, 1ms, 2ms});
+  auto first = x.call_async<wallet>(ann, act_of([&](wallet&, context& here) { here.send<wallet>(bob, enlist_ann); }),
+                                    {.node = anns_node});
+  must(x.call<wallet>(ann, transaction({{bob, 2}}), {.node = anns_node}));
+  CAF_CHECK_EQUAL(must(x.call<wallet>(bob, get_log{})), "100 2 ");
+  CAF_CHECK(metrics_of(anns_node).at(4) + metrics_of(bobs_node).at(4) == 0); // none has given up
 }
 
 CAF_TEST(a misused transaction changes nothing) {
@@ -373,9 +427,10 @@ CAF_TEST(a lock outlives its coordinator and is reported and then aborted) {
   CAF_REQUIRE_EQUAL(locks.size(), 1U);
   CAF_CHECK(locks[0].peer == (durable_id{"wallet", ann}) && locks[0].message == "act");
   CAF_CHECK(metrics_of(bobs_node).at(0) == 1);
-  CAF_CHECK(says(x.repair({{"wallet", bob}, repair_kind::destroy}), "is locked by a transaction of"));
+  auto repair = x.repair({{"wallet", bob}, repair_kind::destroy});
+  CAF_CHECK(code_of(repair) == status::lock_conflict && says(repair, "is locked by a transaction of"));
   auto blocked = x.call<wallet>(ben, transaction({{bob, 1}}));
-  CAF_CHECK(says(blocked, "is locked by a transaction of"));
+  CAF_CHECK(code_of(blocked) == status::lock_conflict && says(blocked, "is locked by a transaction of"));
   CAF_CHECK_EQUAL(cents_of(ben), 0);
   x.run_for(40s);
   CAF_CHECK(stalled_finding().find(bob) != std::string::npos);
@@ -436,6 +491,29 @@ CAF_TEST(a stream of messages through the coordinator does not starve its transa
   CAF_CHECK(payment->done() && x.await(payment).ok());
 }
 
+CAF_TEST(transactions that make the coordinator send messages do not starve its own) {
+  inspected_cluster x{testing::release_of<wallet>(), {.partitions = 4}};
+  x.network->set_faults({0, 0, 0, 1ms, 2ms});
+  std::string ledger = "ledger";
+  while (x.partition_of<wallet>(ledger) == x.partition_of<wallet>("shop"))
+    ledger += 'r';
+  auto book = act_of([ledger](wallet&, context& here) { here.send<wallet>(ledger, adjust{0}); });
+  auto pay = act_of([book](wallet&, context& here) { here.transact<wallet>("shop", book); });
+  std::vector<testing::pending_ptr<failure_or<done>>> payments(6);
+  testing::pending_ptr<failure_or<done>> own;
+  for (std::size_t paid = 0; paid < 130 && (!own || !own->done()); x.run_for(1ms)) {
+    for (std::size_t i = 0; i < payments.size(); ++i) {
+      if (payments[i] && !payments[i]->done())
+        continue;
+      paid += payments[i] ? 1 : 0;
+      payments[i] = x.call_async<wallet>("buyer" + std::to_string(i), pay, {.node = i % 4});
+    }
+    if (paid >= 100 && !own)
+      own = x.call_async<wallet>("shop", two_partitions::transaction({{ledger, 1}}));
+  }
+  CAF_CHECK(own->done() && x.await(own).ok());
+}
+
 CAF_TEST(a transaction takes one commit within a partition and two in a row across two) {
   using namespace host_app;
   constexpr std::uint32_t middle = key_hash_max / 2;
@@ -471,6 +549,16 @@ CAF_TEST(a transaction takes one commit within a partition and two in a row acro
   nodes.run_for(3s);
   CAF_CHECK_EQUAL(high.sum_of(first_in(high, manual_member::tally_of)), 1);
   CAF_CHECK_EQUAL(low.rows.count(row_kind::decision) + high.rows.count(row_kind::intent), 0U);
+}
+
+CAF_TEST(the statuses that an older release lacks travel as older ones) {
+  for (auto cause : {status::lock_conflict, status::index_not_ready}) {
+    auto reason = std::string{to_string(cause)} + ": why";
+    CAF_CHECK_EQUAL(durable::with_cause(cause, "why"), reason);
+    auto revealed = durable::reveal_cause({status::no_worker, reason});
+    CAF_CHECK(revealed.code == cause && revealed.message == "why");
+    CAF_CHECK(durable::reveal_cause({status::rejected, reason}).code == status::rejected);
+  }
 }
 
 CAF_TEST(a standalone actor shows enlisted messages as sent ones) {

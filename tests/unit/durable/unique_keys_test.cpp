@@ -130,7 +130,7 @@ struct manual_club : host_app::manual_partition {
   }
 };
 
-constexpr auto email_violation = "another member already has this value of the unique key by_email";
+constexpr auto email_violation = "member.by_email: another member already has this value of the unique key by_email";
 
 } // namespace unique_keys_test
 
@@ -331,7 +331,8 @@ CAF_TEST(a lookup fails until each partition has backfilled the key) {
   x.install(buckets_node, with_keys());
   must(x.start(buckets_node));
   x.run_for(20s);
-  CAF_CHECK(says(x.run(x.client(buckets_node).lookup(by_email, email)), "is still being built"));
+  auto early = x.run(x.client(buckets_node).lookup(by_email, email));
+  CAF_CHECK(code_of(early) == status::index_not_ready && says(early, "is still being built"));
   must(x.start(owners_node)); // with the older release
   x.run_for(20s);
   CAF_CHECK_EQUAL(owner_of(email), name);
