@@ -226,7 +226,7 @@ partition_status replica_reporter::describe(const replica_monitor& watch) const 
         peer.silent_for = std::chrono::duration_cast<std::chrono::milliseconds>(at - known.last_contact);
       // A new leader knows nothing about a silent peer. Reporting the whole log as its lag would be misleading.
       peer.lag = distance(known.last_contact != time_point{} ? known.match() : known.next() - 1, result.last);
-      peer.state = known.paused() ? catch_up_state::saturated : static_cast<catch_up_state>(known.mode());
+      peer.state = self->is_saturated(known) ? catch_up_state::saturated : static_cast<catch_up_state>(known.mode());
       peer.quarantined = known.quarantined;
       peer.votes = group.is_voter(id);
       peer.stalled_for = watch.stalled_for(id, at);

@@ -9,7 +9,7 @@ bool progress::may_send() const noexcept {
     return false;
   if (mode_ == replication_mode::probe)
     return !probe_sent_;
-  if (distance(match_index_ + 1, next_index_) >= limits_.entries_max)
+  if (fills_write_queue())
     return false;
   return inflight_.size() < limits_.messages_max && inflight_bytes_ < limits_.bytes_max;
 }

@@ -88,6 +88,11 @@ public:
     return paused_;
   }
 
+  /// True if the unacknowledged entries would fill the peer's write queue.
+  [[nodiscard]] bool fills_write_queue() const noexcept {
+    return mode_ == replication_mode::replicate && distance(match_index_ + 1, next_index_) >= limits_.entries_max;
+  }
+
   [[nodiscard]] std::size_t inflight_messages() const noexcept {
     return inflight_.size();
   }

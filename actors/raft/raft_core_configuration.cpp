@@ -108,7 +108,7 @@ raft_id raft_core::best_transferee(const leader& self) const {
   auto fitness = [&](raft_id id) {
     const auto& peer = self.peers.at(id);
     auto responsive = self.is_responsive(peer) && peer.acked_round >= self.transferee_round;
-    auto may_lead = responsive && !peer.quarantined && !peer.machine_hangs && !peer.paused();
+    auto may_lead = responsive && !peer.quarantined && !peer.machine_hangs && !self.is_saturated(peer);
     return std::tuple{may_lead && !is_in_maintenance(id), may_lead, peer.match()};
   };
   raft_id best;

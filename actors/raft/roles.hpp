@@ -86,6 +86,12 @@ struct leader {
     return peer.acked_round >= recent_heartbeat_rounds.front();
   }
 
+  /// True if `peer` gets no entries because its write queue is full: it has rejected some, or it responds to heartbeats
+  /// but has not stored the entries that would fill its queue.
+  [[nodiscard]] bool is_saturated(const progress& peer) const noexcept {
+    return peer.paused() || (peer.fills_write_queue() && is_responsive(peer));
+  }
+
   /// True if `peer` would be useful as a voter: it is responsive, accepts entries, and reports neither possible data
   /// loss nor a stalled state machine. In a quiesced group, all peers have all entries.
   [[nodiscard]] bool is_healthy(const progress& peer) const noexcept;
