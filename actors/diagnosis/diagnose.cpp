@@ -115,6 +115,7 @@ diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& request) {
     add_state_size(partition, result.partitions.back());
     add_voter_count(view, partition, result.partitions.back());
   }
+  diagnose_key_owners(facts.map, found);
   diagnose_application(view, result.takes_writes(), found);
   result.findings = found.take();
   if (const auto* own = view.status_of(view.self()); own != nullptr && own->superseded) // it cannot see its cluster

@@ -41,6 +41,9 @@ void diagnose_members(const cluster_view& view, finding_list& out);
 /// leaves out the work that piles up as a result.
 void diagnose_application(const cluster_view& view, bool takes_writes, finding_list& out);
 
+/// Adds a finding if some keys belong to no partition.
+void diagnose_key_owners(const partition_map& map, finding_list& out);
+
 /// Adds the findings about a partition and its replicas, and returns its health.
 partition_health diagnose_partition(const cluster_view& view, const partition_view& partition, finding_list& out);
 

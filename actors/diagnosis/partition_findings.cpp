@@ -1,4 +1,5 @@
 // Findings about partitions and their replicas. Each stall names its cause.
+#include "actors/common/unowned_keys.hpp"
 #include "actors/diagnosis/finding_list.hpp"
 
 namespace kommander {
@@ -266,6 +267,26 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
 }
 
 } // namespace
+
+/// No partition is unhealthy, so this is an outage of the application. Release 0.11 would reject a code of its own.
+void diagnose_key_owners(const partition_map& map, finding_list& out) {
+  auto exists = [](const partition_info& x) { return x.state != partition_state::removed; };
+  auto is_routed = [&](const partition_info& x) { return exists(x) && x.routed; };
+  // An application that has only unrouted partitions, or has not created any yet, uses no keys.
+  auto has_removed_all = map.was_removed(partition_id{1}) && std::ranges::none_of(map.partitions, exists);
+  auto gaps = unowned_ranges(map);
+  if (gaps.empty() || (!has_removed_all && std::ranges::none_of(map.partitions, is_routed)))
+    return;
+  double hashes = 0;
+  for (const auto& gap : gaps)
+    hashes += gap.last - gap.first + 1.0;
+  out.add(finding_code::application_outage, {},
+          fmt::format("{:.3g} % of all keys have no partition, so their requests fail: key hashes {} to {}{}.",
+                      100 * hashes / (key_hash_max + 1.0), gaps.front().first, gaps.front().last,
+                      gaps.size() > 1 ? fmt::format(", the first of {} ranges", gaps.size()) : ""),
+          "Only a backup has the data of a removed partition. To continue without them, create an empty one: "
+            + create_command_for(gaps.front()));
+}
 
 partition_health diagnose_partition(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto has_failure = false;

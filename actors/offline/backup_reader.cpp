@@ -6,6 +6,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
+#include "actors/common/unowned_keys.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/operation_steps.hpp"
@@ -42,22 +43,9 @@ std::string map_mismatch(const partition_map& map, const partition_info& expecte
 
 /// Warns about key hashes that have no owner.
 void warn_of_gaps(const partition_map& map, std::vector<std::string>& warnings) {
-  std::vector<hash_range> owned;
-  for (const auto& partition : map.partitions)
-    if (partition.routed && partition.state != partition_state::removed)
-      owned.push_back(partition.range);
-  std::ranges::sort(owned);
-  std::uint64_t next = 0;
-  auto warn_if_gap = [&](std::uint64_t end) {
-    if (next < end)
-      warnings.push_back(fmt::format(
-        "key hashes {} to {} have no partition, as in the cluster at the time of the backup", next, end - 1));
-  };
-  for (const auto& range : owned) {
-    warn_if_gap(range.first);
-    next = std::uint64_t{range.last} + 1;
-  }
-  warn_if_gap(std::uint64_t{key_hash_max} + 1);
+  for (const auto& gap : unowned_ranges(map))
+    warnings.push_back(fmt::format("key hashes {} to {} have no partition, as in the cluster at the time of the backup",
+                                   gap.first, gap.last));
 }
 
 } // namespace

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/common/unowned_keys.hpp"
+
 namespace kommander {
 
 namespace {
@@ -350,7 +352,7 @@ void client_core::on_map_response(raft_id node, const std::shared_ptr<const part
       if (!at->second.partition)
         complete(at, status::unknown_partition,
                  request.spec.partition ? "there is no partition " + to_string(*request.spec.partition)
-                                        : "no partition owns the key");
+                                        : unowned_key_error(*map_, request.spec.key_hash));
     }
   refresh_.is_needed = !map_ || !unrouted_requests_.empty();
   pump();

@@ -10,6 +10,7 @@
 
 #include "actors/caf/request_sender.hpp"
 #include "actors/common/times.hpp"
+#include "actors/common/unowned_keys.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/routing/client_sessions.hpp"
 #include "kommander/call.hpp"
@@ -610,8 +611,7 @@ failure_or<partition_id> owner_of(std::uint32_t key_hash, const partition_map* m
     return failure{status::restore_in_progress, "this node does not know the partition map yet"};
   if (const auto* owner = map->route(key_hash))
     return owner->id;
-  return failure{status::unknown_partition, "no partition owns the key hash " + std::to_string(key_hash)
-                                              + ": create one with a range that contains it"};
+  return failure{status::unknown_partition, unowned_key_error(*map, key_hash)};
 }
 
 forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts) {

@@ -368,6 +368,7 @@ CAF_TEST(a key without an owner and an invalid key hash are rejected) {
   word_cluster x;
   CAF_REQUIRE(x.call(1, remove_partition{p, true}));
   CAF_CHECK(fails_with(x.call(1, word_for("a", "x")), status::unknown_partition, "no partition owns"));
+  CAF_CHECK(fails_with(x.call(1, word_for("a", "x")), status::unknown_partition, "partition create --keys 0 "));
   CAF_CHECK(fails_with(x.call(1, query{.payload = {}, .key = request_key::of_hash(key_hash_max + 1)}),
                        status::invalid_argument, "route_key"));
   CAF_CHECK(fails_with(x.call(1, remove_partition{}), status::invalid_argument, "partition 0 has the partition map"));

@@ -182,6 +182,7 @@ batch_attempt batcher_core::begin_attempt(actor_queue& queue, time_point now) {
       std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + response_grace_period_ / 2 - now));
   queue.sealed->tracker.begin_attempt(idempotence::deduplicated);
   queue.attempt = ++last_attempt_;
+  queue.attempt_deadline = now + timeout;
   return {*queue.actor, queue.attempt, queue.sealed->payload, timeout, is_retry, queue.key_hash};
 }
 
@@ -205,7 +206,9 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
     queue.retry_at = now + millis{1};
   } else if (!reply) {
     queue.timeouts += reply.error().code == status::proposal_timeout ? 1 : 0;
-    on_failure(queue, reply.error(), how == retry::never, now);
+    // The client or node follows a moving key until the deadline. It gives up earlier only if the key has no owner.
+    auto has_no_owner = reply.error().code == status::unknown_partition && now < queue.attempt_deadline;
+    on_failure(queue, reply.error(), how == retry::never || has_no_owner, now);
   } else if (result) {
     on_result(queue, *result, now);
   } else {

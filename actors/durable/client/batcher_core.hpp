@@ -101,6 +101,7 @@ private:
     std::size_t unbatched = 0; ///< This many leading requests must each be sent alone.
     std::optional<failure> cause;
     time_point retry_at{};
+    time_point attempt_deadline{};
     std::optional<queues_by_time::iterator> parked; ///< In `parked_`.
     queues_by_time::iterator due;                   ///< In `queues_by_due_time_`.
   };

@@ -133,6 +133,17 @@ CAF_TEST(a batch is retried unchanged with growing backoff) {
   CAF_CHECK(at.end_of("a") == status::success && batch_in(at.next()).unknown_until == 0ms);
 }
 
+CAF_TEST(a request fails at once if its key has no owner but not if an attempt has timed out on a stale map) {
+  desk at;
+  at.add("a");
+  auto first = at.next();
+  at.now += first.timeout;
+  at.fail(first, status::unknown_partition);
+  CAF_CHECK(at.end_of("a") == status::pending);
+  at.fail(at.next(), status::unknown_partition);
+  CAF_CHECK(at.end_of("a") == status::unknown_partition && at.ends.at("a").error().message == "the cause");
+}
+
 CAF_TEST(outstanding batches have distinct slots and the last one freed is reused first) {
   desk at;
   at.add("a");
