@@ -17,7 +17,8 @@ void replica_monitor::update(const raft_core& core, log_index applied, const sna
   std::erase_if(peers_, [self](const auto& each) { return !self->peers.contains(each.first); });
   for (const auto& [id, state] : self->peers) {
     auto& peer = peers_[id];
-    auto has_more = std::exchange(peer.match, state.match()) < state.match();
+    // A peer in a reseed stores entries, but only its snapshot lets it apply them.
+    auto has_more = std::exchange(peer.match, state.match()) < state.match() && !state.wants_snapshot;
     auto sent = exports.sent_to(id).value_or(0);
     if (std::exchange(peer.sent, sent) < sent || has_more)
       ++peer.advances;
@@ -25,7 +26,7 @@ void replica_monitor::update(const raft_core& core, log_index applied, const sna
       peer.problem.clear();
     if (state.match() >= commit)
       peer.snapshot_index = {};
-    peer.stall.update(state.match() < core.log().last(), peer.advances, now);
+    peer.stall.update(state.match() < core.log().last() || state.wants_snapshot, peer.advances, now);
   }
 }
 

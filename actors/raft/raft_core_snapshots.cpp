@@ -49,6 +49,8 @@ void raft_core::continue_snapshot_transfer(raft_id id, progress& peer) {
     replicate_pending_ = true;
   } else if (health_.wants_snapshot) {
     return; // this leader's own state is wrong or lost, and must not spread
+  } else if (peer.mode() != replication_mode::snapshot && !is_ready()) {
+    return; // a new leader's state may be empty, or older than that of the peer, which meanwhile acknowledges entries
   } else if (snapshot_sender_.maybe_retransmit(id, peer.acked_round, snapshot_time())) {
     send_chunks(id); // chunks or their acknowledgements may have been lost
   } else if (auto read = snapshot_sender_.open(id, now_)) {
@@ -121,10 +123,10 @@ void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
     // its next reply shows if the snapshot was too old
     peer.wants_snapshot = peer.wants_snapshot && !is_current_session;
     if (is_current_session)
-      snapshot_sender_.close(message.from);
+      snapshot_sender_.succeed(message.from);
   } else if (reply.index >= log_.boundary().index && reply.index <= log_.last()) {
     // A reply from an earlier session is still valid. Ignoring it would trigger one snapshot after another.
-    snapshot_sender_.close(message.from);
+    snapshot_sender_.succeed(message.from);
     peer.installed(reply.index);
     replicate_pending_ = true;
   } else if (is_current_session) {

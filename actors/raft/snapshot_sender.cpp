@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kommander/detail/encoding.hpp"
+#include "kommander/retry.hpp"
 
 namespace kommander {
 
@@ -26,9 +27,8 @@ snapshot_sender::snapshot_sender(const protocol_settings& limits)
 std::optional<snapshot_read> snapshot_sender::open(raft_id peer, time_point now) {
   if (sessions_.contains(peer) || sessions_.size() >= limits_.snapshot_sessions_max)
     return std::nullopt;
-  if (auto backoff = backoff_until_.find(peer); backoff != backoff_until_.end() && now < backoff->second)
+  if (auto found = backoffs_.find(peer); found != backoffs_.end() && now < found->second.until)
     return std::nullopt;
-  backoff_until_.erase(peer);
   session fresh;
   fresh.number = ++last_session_id_;
   fresh.last_progress = now;
@@ -43,14 +43,21 @@ void snapshot_sender::close(raft_id peer) {
 
 void snapshot_sender::fail(raft_id peer, time_point now) {
   close(peer);
-  backoff_until_[peer] = now + limits_.snapshot_step_timeout;
+  auto& [failures, until] = backoffs_[peer];
+  auto limit = std::min<time_span>(backoff_max, limits_.snapshot_step_timeout);
+  until = now + exponential_backoff(backoff_min, limit, failures++);
+}
+
+void snapshot_sender::succeed(raft_id peer) {
+  close(peer);
+  backoffs_.erase(peer);
 }
 
 void snapshot_sender::close_all() {
   for (const auto& [peer, transfer] : sessions_)
     closed_sessions_.push_back({peer, transfer.number});
   sessions_.clear();
-  backoff_until_.clear();
+  backoffs_.clear();
 }
 
 void snapshot_sender::expire(time_point now) {

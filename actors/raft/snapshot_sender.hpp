@@ -26,6 +26,9 @@ public:
   /// It is also late after this long in total, so a slow link carries one chunk at a time.
   static constexpr time_span response_time_max = std::chrono::milliseconds{500};
 
+  /// Bounds of the exponential backoff after a failed session. It never exceeds `snapshot_step_timeout` either.
+  static constexpr time_span backoff_min = std::chrono::milliseconds{500}, backoff_max = std::chrono::seconds{30};
+
   /// The window stays within `inflight_messages_max` and `inflight_bytes_max`, but is at least one chunk.
   explicit snapshot_sender(const protocol_settings& limits);
 
@@ -42,8 +45,11 @@ public:
 
   void close(raft_id peer);
 
-  /// Ends the session after a failure. The peer gets no new session before `snapshot_step_timeout` has passed.
+  /// Ends the session after a failure. The peer gets no new session until a backoff has passed.
   void fail(raft_id peer, time_point now);
+
+  /// The peer has installed a snapshot. Ends its session, and resets its backoff.
+  void succeed(raft_id peer);
 
   void close_all();
 
@@ -119,13 +125,18 @@ private:
     time_span min_rtt = response_time_max; ///< Shortest round-trip time seen.
   };
 
+  struct backoff {
+    unsigned failures = 0; ///< Since the last success.
+    time_point until{};
+  };
+
   void adapt_window(session& transfer, const buffered_chunk& acked, time_span rtt) const;
 
   snapshot_settings limits_;
   std::size_t window_max_; ///< In chunks.
   snapshot_session last_session_id_ = 0;
   std::map<raft_id, session> sessions_;
-  std::map<raft_id, time_point> backoff_until_; ///< Backoff for peers whose last session failed.
+  std::map<raft_id, backoff> backoffs_;
   std::vector<snapshot_close> closed_sessions_;
 };
 

@@ -67,7 +67,7 @@ struct snapshot_chunk_input {
   bool last = false;
 };
 
-/// The export is missing or unreadable. The core retries after `snapshot_step_timeout` at the earliest.
+/// The export is missing or unreadable. The core retries after a backoff.
 struct snapshot_unavailable_input {
   raft_id peer;
   snapshot_session session = 0;

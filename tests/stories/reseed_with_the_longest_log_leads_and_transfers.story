@@ -27,10 +27,8 @@
     2 commits 5
     2 applies [3/1 cd, 4/2 noop, 5/3 noop]
     2 is leader term=3 vote=2 ready
-    3 imports 2/1: "ab"
-    3 applies [3/1 cd, 4/2 noop]
     3 commits 5
-    3 applies [5/3 noop]
+    3 imports 5/3: "ab,cd"
 > state 2
   2 is leader term=3 vote=2 ready last=5/3 durable=5 commit=5 applied=5
 > state 3

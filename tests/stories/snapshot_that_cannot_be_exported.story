@@ -1,5 +1,5 @@
 # A state machine exports no state. The peer waits, which is visible in its status, and the leader retries the request
-# once per step timeout, not with each heartbeat. The same applies if the receiver cannot import.
+# after a backoff, not with each heartbeat. The same applies if the receiver cannot import.
 
 > silently nodes 1 2 3 snapshot_chunk=4 snapshot_timeout=500
 > silently time_out 1

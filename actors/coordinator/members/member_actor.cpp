@@ -574,7 +574,7 @@ private:
     return "this node needs a snapshot of partition " + to_string(*blocked_partitions_.begin())
            + ", since its leader's log is compacted, and the state machine there exports no state. Run the members "
              "with a full_state_machine, which has export_state and import_state. If they have one, the log of the "
-             "leader has its error. The leader retries a failed export after snapshot_step_timeout";
+             "leader has its error. The leader retries a failed export at least every 30 s";
   }
 
   std::string timeout_reason(const waiter& caller) const {

@@ -237,12 +237,21 @@ CAF_TEST(sessions are bounded in number and in time) {
   CAF_CHECK(sender.open(third, time_point{seconds{10}}));
 }
 
-CAF_TEST(a session that failed is not retried at once) {
+CAF_TEST(a session that failed is retried with a growing backoff until one succeeds) {
+  auto check_backoff = [&](int millis) {
+    sender.fail(peer, now);
+    now += std::chrono::milliseconds{millis};
+    CAF_CHECK(!sender.open(peer, now - time_span{1}));
+    CAF_CHECK(sender.open(peer, now));
+  };
   sender.open(peer, now);
+  for (auto millis : {500, 1000, 2000, 4000, 8000, 10'000, 10'000}) // up to the step timeout
+    check_backoff(millis);
+  sender.succeed(peer);
+  sender.open(peer, now);
+  check_backoff(500);
   sender.fail(peer, now);
-  CAF_CHECK(!sender.open(peer, time_point{seconds{9}}));
-  CAF_CHECK(sender.open(other, time_point{seconds{9}}));
-  CAF_CHECK(sender.open(peer, time_point{seconds{10}}));
+  CAF_CHECK(sender.open(other, now));
 }
 
 CAF_TEST(the lowest position of a snapshot limits compaction) {
