@@ -9,7 +9,7 @@ namespace {
 /// Replaces each "{one|many}".
 std::string pluralize(std::string text, bool is_one) {
   for (std::string_view form : {"{has|have}", "{accepts|accept}", "{is|are}"})
-    if (auto at = text.find(form); at != std::string::npos) {
+    for (auto at = text.find(form); at != std::string::npos; at = text.find(form, at)) {
       auto bar = form.find('|');
       text.replace(at, form.size(), is_one ? form.substr(1, bar - 1) : form.substr(bar + 1, form.size() - bar - 2));
     }

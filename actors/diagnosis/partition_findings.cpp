@@ -121,6 +121,14 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
           "Check whether the network between them loses large packets (MTU), or is overloaded."};
 }
 
+const char* describe_lag(const peer_status& peer) {
+  switch (peer.snapshot) {
+    case snapshot_progress::none: return "{is|are} more than 10 s behind the leader.";
+    case snapshot_progress::sending: return "{is|are} behind, and the leader is sending a snapshot.";
+    default: return "{is|are} behind, and the leader has not started sending a snapshot.";
+  }
+}
+
 /// Returns true if a follower stalls or is behind.
 bool check_followers(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto is_lagging = false;
@@ -143,10 +151,7 @@ bool check_followers(const cluster_view& view, const partition_view& partition, 
               where + "{has|have} received nothing for 30 s: " + strip_partition_id(cause.text, partition.id),
               cause.remedy);
     } else if (peer.snapshot != snapshot_progress::none || partition.is_behind(peer.peer)) {
-      out.add(finding_code::replica_behind, peer.peer, partition.id,
-              where
-                + (peer.snapshot != snapshot_progress::none ? "{is|are} behind, and the leader is sending a snapshot."
-                                                            : "{is|are} more than 10 s behind the leader."),
+      out.add(finding_code::replica_behind, peer.peer, partition.id, where + describe_lag(peer),
               "Wait until it has caught up. If the lag grows, its disk, network or state machine is too slow.");
     } else {
       continue;
@@ -217,7 +222,7 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
   if (const auto* own = view.status_of(node); !replica.failure.empty() && replica.role != raft_role::failed
                                               && (!own->store_failure.empty() || own->store_rebuilding))
     return; // `store_failed` has the cause and the remedy
-  if (replica.reseeding)
+  if (replica.reseeding && replica.failure.empty())
     return out.add(finding_code::replica_behind, node, id,
                    where + " {is|are} being reseeded, and {is|are} waiting for the leader's state.",
                    "Wait for it to finish. Restarting this node cancels it, and the replica then keeps its old state.");

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -66,8 +67,13 @@ struct healthy : cluster_facts {
         status.quiesced.push_back({x.partition, x.leader.id, x.log_bytes, x.state_bytes});
   }
 
+  /// Throws if a finding still has a template such as "{is|are}", so that every test checks that.
   [[nodiscard]] diagnosis judged() const {
-    return diagnose(*this);
+    auto result = diagnose(*this);
+    for (const auto& each : result.findings)
+      if (auto text = each.text + " " + each.remedy; text.find_first_of("{|}") != std::string::npos)
+        throw std::logic_error{"a finding has an unexpanded template: " + text};
+    return result;
   }
 
   /// Returns the codes of all findings, with blanks between them.

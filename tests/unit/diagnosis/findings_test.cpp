@@ -1,4 +1,5 @@
 // Each finding from its facts, and the lines that reach the log.
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -360,6 +361,53 @@ CAF_TEST(the page of the findings has each code with its severity) {
       CAF_FAIL("the page lacks " << row);
   }
   CAF_CHECK(to_string(upgrade_in_progress) == "upgrade_in_progress");
+}
+
+CAF_TEST(each template in the sources is expanded however often it occurs) {
+  std::size_t templates = 0;
+  for (const auto& file : std::filesystem::directory_iterator{KOMMANDER_SOURCE_DIR "/actors/diagnosis"}) {
+    std::ifstream in{file.path()};
+    for (std::string word; file.path().extension() == ".cpp" && std::getline(in, word, '{');) {
+      constexpr auto letters = "abcdefghijklmnopqrstuvwxyz|";
+      auto end = word.find_first_not_of(letters);
+      auto bar = word.find('|');
+      if (end == std::string::npos || word[end] != '}' || bar > end || word.starts_with("one|many"))
+        continue;
+      ++templates;
+      auto form = "{" + word.substr(0, end + 1);
+      finding_list list;
+      list.add(no_leader, {}, partition_id{1}, form + " " + form, {});
+      CAF_CHECK_EQUAL(list.take().at(0).text, "Partition 1 " + word.substr(0, bar) + " " + word.substr(0, bar));
+    }
+  }
+  CAF_CHECK(templates > 10);
+}
+
+CAF_TEST(a reseed does not hide why its replica has stopped) {
+  healthy x;
+  x.replica(2).reseeding = true;
+  x.peer(2).snapshot = snapshot_progress::waiting;
+  CAF_CHECK(x.says(replica_behind, "on n2 is being reseeded, and is waiting"));
+  CAF_CHECK(x.says(replica_behind, "the leader has not started sending"));
+  x.replica(2).failure = "it threw";
+  CAF_CHECK(x.codes() == "replica_stopped" && x.says(replica_stopped, "it threw"));
+}
+
+CAF_TEST(keys without a partition are an outage unless the application uses no keys) {
+  healthy x;
+  auto &first = x.map.partitions[0], &second = x.map.partitions[1];
+  first.routed = second.routed = true;
+  first.range = {0, key_hash_max / 2};
+  second.range = {key_hash_max / 2 + 1, key_hash_max};
+  CAF_CHECK_EQUAL(x.codes(), "");
+  second.state = partition_state::removed;
+  CAF_CHECK(x.says(application_outage, "50 % of all keys have no partition"));
+  CAF_CHECK(x.says(application_outage, "kommanderctl partition create --keys 1073741824 2147483647"));
+  CAF_CHECK(summarize(x.judged()).state == cluster_state::partly_down);
+  first.routed = false;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  first.state = partition_state::removed;
+  CAF_CHECK(x.says(application_outage, "100 % of all keys"));
 }
 
 CAF_TEST(a zone that a majority depends on has a finding) {
