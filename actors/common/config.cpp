@@ -247,7 +247,9 @@ constexpr setting_info compaction[] = {
    {1, message_bytes_max},
    "Maximum snapshot chunk size. Splits and merges use chunks four times as large, up to 1 MiB."},
   {MEMBER(snapshot_bytes_per_second), any, "Rate limit on all snapshots that a node sends. 0 is unlimited."},
-  {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
+  {MEMBER(snapshot_step_timeout), timespan,
+   "Time without progress after which a snapshot transfer is abandoned. A leader also keeps its leadership for this "
+   "long while one export blocks its state machine."},
 };
 
 constexpr setting_info secrets[] = {

@@ -25,6 +25,7 @@ hosted_replicas::hosted_replicas(const node_context& node, node_parts& parts, co
     leadership_{leaders},
     on_failure_{std::move(failed)},
     hosting_{std::move(parts.hosted), node.self.id},
+    broken_imports_{std::move(parts.broken)},
     known_node_count_{known_nodes(parts)},
     recovered_{std::move(parts.recovered)},
     machines_{std::move(parts.machines)},
@@ -97,6 +98,7 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.tails = shared_.tails;
   parts.history = shared_.history;
   parts.snapshots = shared_.snapshots;
+  parts.snapshot_requests = shared_.snapshot_requests;
   parts.slow_commits = shared_.slow_commits;
   parts.counters = node_.counters;
   parts.disk = node_.disk;
@@ -116,6 +118,7 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.former_clusters = node_.former_clusters;
   parts.forwarder = forwarder_;
   parts.observer = node_.weak();
+  parts.had_broken_import = broken_imports_.contains(id);
   if (auto pending = restarts_.find(id); pending != restarts_.end())
     parts.previous_failure = pending->second.failure;
   return parts;
@@ -199,6 +202,12 @@ void hosted_replicas::drop(partition_id id) {
                        id.value(), e.what());
   }
   node_.send(logs_.writer_of(id), wal_drop{id, node_.actor});
+  set_broken_import(id, /*is_broken=*/false);
+}
+
+void hosted_replicas::set_broken_import(partition_id id, bool is_broken) {
+  if (broken_imports_.set(id, is_broken))
+    logs_.store(broken_imports::name, broken_imports_.encode());
 }
 
 void hosted_replicas::recover(partition_id id) {

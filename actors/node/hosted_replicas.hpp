@@ -20,6 +20,7 @@ struct replica_resources {
   std::shared_ptr<slow_operation_log> slow_commits;
   std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});
   std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{});
+  std::shared_ptr<snapshot_work> snapshot_requests = std::make_shared<snapshot_work>();
   std::shared_ptr<active_partitions> active = std::make_shared<active_partitions>();
   std::shared_ptr<election_limiter> elections = std::make_shared<election_limiter>();
   std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>();
@@ -56,6 +57,8 @@ public:
   void reconcile();
   void publish_routes();
   void on_recovered(wal_recovered& recovered);
+  /// Persists a change, so that a restart does not end the halt.
+  void set_broken_import(partition_id id, bool is_broken);
   /// Restarts a failed replica and forwards the request to it. Unset: the replica has not failed.
   std::optional<caf::result<operation_result>> reseed_failed_replica(const reseed& request);
   /// The writer has completed all writes of a restarting replica.
@@ -110,6 +113,7 @@ private:
   leadership_core& leadership_;
   failure_handler on_failure_;
   hosting_core hosting_;
+  broken_imports broken_imports_;
   std::size_t known_node_count_;
   std::map<partition_id, recovered_partition> recovered_; ///< Partitions that wait for `start_recovered`.
   std::map<partition_id, machine_handle> machines_;       ///< State machines of these partitions.

@@ -315,6 +315,7 @@ private:
     if (!node_.is_running())
       return;
     const auto& report = update.what;
+    replicas_.set_broken_import(update.partition, report.has_broken_import);
     const auto* known = leadership_.find(update.partition);
     if (known != nullptr && !report.halted.empty() && known->halted != report.halted)
       events_.publish(partition_failed{update.partition, report.halted});

@@ -7,6 +7,7 @@
 
 #include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
+#include "actors/node/broken_imports.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/restore_plan.hpp"
@@ -70,6 +71,7 @@ struct node_parts : node_environment {
   std::uint8_t format = 1;                ///< Newest format in the log.
   std::uint32_t used_machine_version = 1; ///< The cluster's state machine version, according to the log.
   bool has_tried_restart = false;         ///< See `restart_key`.
+  broken_imports broken;                  ///< Record from the log.
   std::vector<event_listener> listeners;
   discovery_ptr discovery; ///< Sends `contacts_found`; stopped by the node. May be null.
   std::vector<std::function<application_report()>> reports;

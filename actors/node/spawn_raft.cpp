@@ -472,6 +472,10 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
     return starts.error();
   auto restart = node.log->get_metadata(restart_key);
   node.has_tried_restart = !restart || *restart == "1";
+  auto broken = node.log->get_metadata(broken_imports::name);
+  if (!broken)
+    return broken.error();
+  node.broken = broken_imports{*broken};
   auto stored = node.log->get_metadata(known_starts_key);
   if (!stored)
     return stored.error();

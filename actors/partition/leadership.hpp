@@ -21,6 +21,7 @@ struct leadership {
   log_index restoring = {}; ///< Applied index during the restore; 0 afterwards.
   /// Keys for this node's workers, even during a transfer. Unset: not the leader, or the state machine lacks the keys.
   std::optional<served_keys> serves = {};
+  bool has_broken_import = false; ///< True from an exception in the import of a snapshot until an import succeeds.
 
   friend bool operator==(const leadership&, const leadership&) = default;
 };

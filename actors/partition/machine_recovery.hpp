@@ -23,6 +23,7 @@ public:
       recovered_configs_{parts.recovered.configs},
       cluster_id_{parts.cluster},
       former_clusters_{parts.former_clusters},
+      had_broken_import_{parts.had_broken_import},
       restarts_for_reseed_{!parts.previous_failure.empty()} {}
 
   /// Asks a `full_state_machine` for its durable index. Delivery waits for the response.
@@ -32,6 +33,10 @@ public:
       replica_.notify_node(restore_started{replica_.id, machine_.delivery.handled()});
       return machine_.state().missing_up_to() ? machine_.halt_for_missing_entries() : owner_.after_delivery();
     }
+    // An only voter can get no snapshot. It is the survivor of an offline recovery, whose operator has chosen its data.
+    const auto& core = replica_.core();
+    if (had_broken_import_ && !core.configurations().current().is_only_voter(core.options().self))
+      machine_.halt_for_broken_import(std::nullopt);
     // Entries that commit before the response arrives are still in the log.
     auto on_response = [this, delivered = machine_.state().last_delivered()](const durable_state& reply) {
       if (replica_.is_running())
@@ -81,7 +86,7 @@ private:
   /// `delivered`: the last entry that the state machine received before the restart, according to the log.
   void on_durable_state(const durable_state& reply, log_index delivered) {
     const auto& core = replica_.core();
-    if (machine_.has_lost_state())
+    if (machine_.awaits_rebuild())
       return;
     if (auto mismatch = check_cluster(reply))
       return replica_.fail(*std::move(mismatch));
@@ -91,6 +96,8 @@ private:
     machine_.exports_under_writes = reply.exports_under_writes;
     if (!reply.directory.empty())
       disk_.watch(reply.directory);
+    if (machine_.has_broken_import()) // its index says nothing about its data
+      return machine_.begin_delivery();
     auto durable = reply.index;
     auto jumps = follows_offline_recovery(core, recovered_configs_, durable);
     if (auto reason = unrecoverable_loss(core, durable); !reason.empty() && !jumps)
@@ -147,6 +154,7 @@ private:
   std::uint64_t cluster_id_;
   std::uint64_t unverified_cluster_ = 0; ///< Of the state machine's data, until `check_joined_cluster` has compared it.
   const std::vector<std::uint64_t>& former_clusters_;
+  bool had_broken_import_;
   bool
     restarts_for_reseed_; ///< The replica applies nothing to its old state, and fails again unless it gets a new one.
 };

@@ -243,7 +243,7 @@ private:
     proposals_.raise_version();
     storage_.watch();
     machine_.watch_disk(parts_.disk->hangs);
-    machine_.watch([this] { return replies_.new_id(); });
+    machine_.watch([this] { return replies_.new_id(); }, moves_.is_moving());
     watch_reads();
     proposals_.transfer_if_disk_full();
     compactor_.choose_tail();

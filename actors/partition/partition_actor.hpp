@@ -19,6 +19,7 @@
 #include "actors/partition/election_limiter.hpp"
 #include "actors/partition/leadership.hpp"
 #include "actors/partition/snapshot/snapshot_limiter.hpp"
+#include "actors/partition/snapshot/snapshot_work.hpp"
 #include "actors/partition/throttled_logger.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "actors/rpc/node_calls.hpp"
@@ -137,6 +138,7 @@ struct partition_parts : partition_settings {
   std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});       ///< Node-wide.
   std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{});     ///< Node-wide.
   std::shared_ptr<snapshot_limiter> snapshots = std::make_shared<snapshot_limiter>(1, 0); ///< Node-wide.
+  std::shared_ptr<snapshot_work> snapshot_requests = std::make_shared<snapshot_work>();   ///< Node-wide.
   std::shared_ptr<slow_operation_log> slow_commits;                                       ///< Node-wide.
   std::shared_ptr<node_counters> counters;                                                ///< Node-wide.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition refunds it.
@@ -153,9 +155,10 @@ struct partition_parts : partition_settings {
   machine_handle machine;
   std::uint64_t cluster = 0;                  ///< Random cluster id. 0: not known yet.
   std::vector<std::uint64_t> former_clusters; ///< Ids that the cluster had before its recoveries.
-  log_actor forwarder;          ///< Takes over requests when this node no longer leads. Invalid: they are rejected.
-  caf::weak_actor_ptr observer; ///< A `node_observer`. Weak, so that an unreferenced node can terminate.
-  std::string previous_failure; ///< Why the replica failed, if it is restarting for a reseed. Empty: a normal start.
+  log_actor forwarder;            ///< Takes over requests when this node no longer leads. Invalid: they are rejected.
+  caf::weak_actor_ptr observer;   ///< A `node_observer`. Weak, so that an unreferenced node can terminate.
+  std::string previous_failure;   ///< Why the replica failed, if it is restarting for a reseed. Empty: a normal start.
+  bool had_broken_import = false; ///< True if the last import before this start threw an exception.
 };
 
 /// Returns the cost of a request in the node's budget.

@@ -149,7 +149,7 @@ bool pending_replies::reader::respond(pending_replies& from, const core_reply& r
     reply_to({reply.code, {}, replica.leader_info(), from.explain_read(reply.code), 0, detail::default_retry_after});
     return true;
   }
-  if (is_early)
+  if (is_early || (reply.code == status::success && machine.has_broken_import()))
     replica.reject(reply_to, machine.halt_error());
   else if (auto changed = reply.code == status::success ? replica.check_term(expected_term) : std::nullopt)
     replica.reject(reply_to, std::move(*changed));

@@ -43,6 +43,7 @@ void replica_reporter::report() {
   current.votes = groups.current().is_voter(core.options().self) && groups.index() <= core.commit_index();
   current.restoring = current.restored ? log_index{} : core.applied_index();
   current.serves = keys_for_workers();
+  current.has_broken_import = machine_.has_broken_import();
   if (current == reported_)
     return;
   if (current.leader != reported_.leader || current.term != reported_.term) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/replicated/roster_steps.hpp"
 #include "kommander/detail/store_health.hpp"
 
@@ -41,10 +43,11 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
     owner_{owner},
     apply_times_{parts.counters->applies},
     stall_detector_{parts.machine_stall_timeout, replica.now()},
-    reopen_request_{replica.id, parts.cluster, parts.disk->reserve_bytes} {
+    store_{{replica.id, parts.cluster, parts.disk->reserve_bytes}},
+    snapshot_work_{*parts.snapshot_requests} {
   if (handles.store) {
-    store_epoch_ = handles.store->epoch();
-    handles.store->set_complete(replica_.id, store_epoch_, /*is_complete=*/false);
+    store_.epoch = handles.store->epoch();
+    handles.store->set_complete(replica_.id, store_.epoch, /*is_complete=*/false);
   }
   sync_clocks_from_state();
 }
@@ -217,6 +220,30 @@ void machine_driver::observe_tickets() const {
   replica_.ticket_clock.observe({(state().milliseconds() + 1) << hlc_timestamp::counter_bits, 0}, replica_.now());
 }
 
+// -- broken imports -------------------------------------------------------------------------------------------------
+
+void machine_driver::halt_for_broken_import(const std::optional<std::string>& thrown) {
+  if (!replica_.is_running() || awaits_rebuild() || halted_by(halt_cause::ended))
+    return;
+  auto reason = fmt::format(
+    "{} threw while it imported a snapshot{}. Its state may be incomplete, so this node does not use it until an "
+    "import "
+    "succeeds. Fix the cause; {}",
+    name(), thrown ? ": " + thrown->substr(0, quoted_bytes_max) : ", before this node restarted",
+    replica_.id ? "the import is retried automatically" : "then take the leader's state" + reseed_advice(replica_));
+  halt_.reset(); // the latest exception replaces an earlier one
+  is_state_untrusted = true;
+  halt(halt_cause::broken_import, std::move(reason));
+  report_stall();
+}
+
+void machine_driver::end_broken_import() {
+  if (!has_broken_import())
+    return;
+  halt_->has_broken_import = false;
+  report_stall();
+}
+
 // -- store failures -------------------------------------------------------------------------------------------------
 
 void machine_driver::check_store() {
@@ -225,16 +252,16 @@ void machine_driver::check_store() {
     return;
   auto is_stopped = store->is_stopped();
   auto epoch = store->epoch();
-  auto is_replaced = std::exchange(store_epoch_, epoch) != epoch;
-  if ((is_stopped || is_replaced) && store_state_ != stored_state::failed)
+  auto is_replaced = std::exchange(store_.epoch, epoch) != epoch;
+  if ((is_stopped || is_replaced) && store_.state != stored_state::failed)
     lose_state(stored_state::failed,
                "the store of this node has failed" + (is_stopped ? ": " + store->describe().failure : ""));
   if (!is_replaced)
     return;
   auto opened = [this, epoch](const durable_state&) {
-    if (!replica_.is_running() || handles.store->is_stopped() || epoch != store_epoch_)
+    if (!replica_.is_running() || handles.store->is_stopped() || epoch != store_.epoch)
       return;
-    store_state_ = stored_state::missing;
+    store_.state = stored_state::missing;
     replica_.wake();
     if (!state().missing_up_to() && (state().last_delivered() || delivery.is_ahead() || delivery.has_given_up()))
       return;
@@ -242,12 +269,12 @@ void machine_driver::check_store() {
     state().missing_up_to() ? halt_for_missing_entries() : owner_.after_delivery();
   };
   // An error means that the store has failed again.
-  ask<durable_state>(handles.full, reopen_request_, opened, [](const caf::error&) {});
+  ask<durable_state>(handles.full, store_.reopen_request, opened, [](const caf::error&) {});
 }
 
 /// The replica keeps voting, so a single healthy replica can still lead and send its state.
 void machine_driver::lose_state(stored_state next, const std::string& cause) {
-  store_state_ = next;
+  store_.state = next;
   is_state_untrusted = true;
   report_stall();
   halt(halt_cause::store_failed, replica_.name() + ": " + cause);
@@ -259,10 +286,10 @@ void machine_driver::begin_rebuild() {
 }
 
 void machine_driver::end_rebuild() {
-  is_state_untrusted = store_state_ == stored_state::failed;
-  if (!needs_reseed())
+  is_state_untrusted = store_.state == stored_state::failed;
+  if (store_.state != stored_state::missing)
     return;
-  store_state_ = stored_state::restoring;
+  store_.state = stored_state::restoring;
   exports_under_writes = true; // true for every store, but this one may have failed before reporting it
   resume();
   begin_delivery();
@@ -270,10 +297,10 @@ void machine_driver::end_rebuild() {
 }
 
 void machine_driver::report_store_readable() {
-  if (!handles.store || store_state_ != stored_state::restoring || !(restored() || state().missing_up_to()))
+  if (!handles.store || store_.state != stored_state::restoring || !(restored() || state().missing_up_to()))
     return;
-  store_state_ = stored_state::complete;
-  handles.store->set_complete(replica_.id, store_epoch_, /*is_complete=*/true);
+  store_.state = stored_state::complete;
+  handles.store->set_complete(replica_.id, store_.epoch, /*is_complete=*/true);
 }
 
 status machine_driver::error_status() const {
@@ -300,7 +327,8 @@ void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
   else
     replica_.stops.remove(replica_.id);
   auto ticket = at ? delivery.sent().front().ticket : hlc_timestamp{};
-  halt_ = machine_halt{cause, std::move(reason), at, ticket, replica_.now(), transfer_backoff_min};
+  auto is_broken = cause == halt_cause::broken_import || has_broken_import();
+  halt_ = machine_halt{cause, std::move(reason), at, ticket, replica_.now(), transfer_backoff_min, {}, is_broken};
   if (cause == halt_cause::rejected_import && core.is_leader()) // a rollback follows, which a transfer would only delay
     halt_->next_transfer += core.options().proposal_timeout;
   if (core.restrictions().awaits_machine()) // partition 0 proceeds without the state machine's response
@@ -379,9 +407,10 @@ void machine_driver::resume_if_entry_skipped() {
 }
 
 /// Halts partition 0's state machine if it is unresponsive. Other partitions wait for theirs, but transfer leadership.
-void machine_driver::watch(const std::function<proposal_id()>& new_id) {
+void machine_driver::watch(const std::function<proposal_id()>& new_id, bool moves_keys) {
   const auto& core = replica_.core();
-  if (auto silent = silent_for(); !replica_.id && !halt_ && silent && *silent >= core.options().proposal_timeout) {
+  watch_snapshot_work(moves_keys);
+  if (!replica_.id && !halt_ && !is_excused() && silent_for() >= time_span{core.options().proposal_timeout}) {
     constexpr auto reason = "the state machine of partition 0 does not respond. Partition 0 continues without it";
     replica_.notify_node(replication_error{replica_.id, delivery.handled() + 1, reason});
     halt(halt_cause::silent, reason);
@@ -402,14 +431,37 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
   if (stall_detector_.stalled()) {
     auto waits =
       std::chrono::duration_cast<std::chrono::milliseconds>(stall_detector_.stalled_for(replica_.running_time()));
-    auto reason = "the state machine has not responded for " + std::to_string(waits.count())
-                  + " ms; this node does not lead while another node's state machine responds";
+    auto reason = fmt::format("the state machine has not responded for {} ms; {}", waits.count(),
+                              is_excused() ? "it is exporting or importing data, which may take snapshot_step_timeout"
+                                           : "this node does not lead while another node's state machine responds");
     replica_.log.warn("{}: {}", replica_.name(), reason);
     replica_.notify_node(replication_error{replica_.id, core.applied_index() + 1, std::move(reason)});
   } else {
     replica_.log.info("{}: the state machine is responding again", replica_.name());
   }
   report_stall();
+}
+
+/// A leadership transfer would cancel this replica's snapshots, splits and merges, and the next leader would start the
+/// same slow export again. So a stall behind an export or import is reported, but tolerated for `snapshot_step_timeout`.
+/// Partition 0 always has something to lose, because its leader drives all splits and merges.
+void machine_driver::watch_snapshot_work(bool moves_keys) {
+  const auto& core = replica_.core();
+  auto now = replica_.now();
+  auto was_excused = is_excused();
+  auto has_transfer =
+    !replica_.id || core.wants_snapshot() || (core.is_leader() && (moves_keys || core.snapshots_sent().size() > 0));
+  if (has_transfer && requests_.pending > 0) {
+    // Work that was requested after the silence began has not caused it, and neither has work that is fast.
+    auto timeout = stall_detector_.timeout();
+    auto sent_at = snapshot_work_.latest(handles.plain.id(), std::min(requests_.last_response_at, now - timeout / 2));
+    if (sent_at) // afterwards, the state machine gets the usual time to catch up
+      excused_until_ = std::min(now + timeout, *sent_at + core.options().snapshot_step_timeout);
+  }
+  if (now >= excused_until_)
+    excused_until_ = {};
+  if (hangs() && was_excused != is_excused())
+    report_stall();
 }
 
 void machine_driver::watch_disk(bool disk_hangs) {
@@ -426,7 +478,7 @@ void machine_driver::watch_queries() {
     queries_.waiting_since = now;
   auto is_stalled = queries_.waiting_since && now - *queries_.waiting_since >= stall_detector_.timeout();
   auto has_changed = std::exchange(queries_.is_stalled, is_stalled) != is_stalled;
-  if (has_changed && is_stalled)
+  if (has_changed && is_stalled && !is_excused())
     replica_.log.warn("{}: a query takes longer than machine_stall_timeout, so this node avoids leadership",
                       replica_.name());
   announce_stall(is_stalled, has_changed);
@@ -443,7 +495,7 @@ void machine_driver::announce_stall(bool is_stalled, bool has_changed) {
 }
 
 void machine_driver::report_stall() {
-  replica_.step(apply_stall_input{hangs() || has_lost_state() || has_hung_disk_});
+  replica_.step(apply_stall_input{is_stuck() || has_lost_state() || has_hung_disk_});
 }
 
 bool machine_driver::seeks_successor() const {

@@ -1,9 +1,9 @@
 /// Sends committed entries and requests to the state machine, handles its responses, and tracks why it has halted.
 ///
-/// A state machine halts if it throws on an entry or rejects imported data. In partition 0 it also halts if it is
-/// unresponsive, has terminated, or is missing entries. The partition keeps voting, replicating and committing, so that
-/// a decision to skip the entry can still commit. It rejects proposals and reads, and transfers leadership. The leader
-/// of partition 0 still serves the map and the roster.
+/// A state machine halts if it throws on an entry or a snapshot, or rejects moved data. In partition 0 it also halts if it
+/// is unresponsive, has terminated, or is missing entries. The partition keeps voting, replicating and committing, so
+/// that a decision to skip the entry can still commit. It rejects proposals and reads, and transfers leadership. The
+/// leader of partition 0 still serves the map and the roster.
 #pragma once
 
 #include <map>
@@ -19,6 +19,7 @@ namespace kommander {
 enum class halt_cause : std::uint8_t {
   thrown,          ///< It threw while applying an entry.
   rejected_import, ///< It rejected data moving into this partition.
+  broken_import,   ///< It threw while importing a snapshot.
   store_failed,    ///< Its store has failed, or lacks the state of this replica.
   silent,          ///< It is unresponsive, but may recover. This and the following causes occur only in partition 0.
   ended,           ///< Its actor has terminated.
@@ -34,7 +35,8 @@ struct machine_halt {
   hlc_timestamp ticket; ///< That entry's ticket.
   time_point next_transfer{};
   time_span transfer_backoff{0};
-  proposal_id transfer = {}; ///< Leadership transfer in progress. 0: none.
+  proposal_id transfer = {};      ///< Leadership transfer in progress. 0: none.
+  bool has_broken_import = false; ///< Stays set if a later cause replaces `broken_import`.
 };
 
 class machine_driver {
@@ -48,9 +50,12 @@ public:
   void ask(const Machine& machine, Request request, OnResponse on_response, OnError on_error) {
     static_assert(cafx::accepts<Machine, Request>);
     constexpr std::size_t queries = std::is_same_v<Request, machine_query> ? 1 : 0;
+    constexpr auto is_snapshot_work = std::is_same_v<Response, state_chunk> || std::is_same_v<Response, import_result>;
+    auto work = is_snapshot_work ? snapshot_work_.add(machine.id(), replica_.now()) : nullptr;
     queries_.pending += queries;
     send_to_machine(caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(request)),
                     [=, this](cafx::message_content* content, const caf::error& reason) mutable {
+                      work.reset();
                       queries_.pending -= queries;
                       if (content != nullptr && content->match_elements<Response>())
                         on_response(content->get_as<Response>(0));
@@ -192,7 +197,8 @@ public:
   }
 
   /// Reports an unresponsive or hung state machine, and transfers leadership after a halt. Call on every tick.
-  void watch(const std::function<proposal_id()>& new_id);
+  /// `moves_keys`: a split or merge is in progress.
+  void watch(const std::function<proposal_id()>& new_id, bool moves_keys = false);
 
   [[nodiscard]] bool hangs() const noexcept {
     return stall_detector_.stalled() || queries_.is_stalled;
@@ -207,7 +213,7 @@ public:
 
   /// True if a reseed would wait forever, because the state machine is stuck on earlier messages.
   [[nodiscard]] bool blocks_import() const {
-    return hangs() || (!delivering_ && silent_for() >= time_span{replica_.core().options().snapshot_step_timeout});
+    return is_stuck() || (!delivering_ && silent_for() >= time_span{replica_.core().options().snapshot_step_timeout});
   }
 
   /// True if this leader has not yet offered its leadership to a replica that may have a working state machine.
@@ -225,6 +231,19 @@ public:
     is_abandoned_ = true;
   }
 
+  // -- broken imports ---------------------------------------------------------------------------------------------
+
+  /// Halts until an import succeeds, because the state machine may hold any mix of its old state and the snapshot.
+  /// `thrown`: the exception's message. Unset: it was thrown before this start.
+  void halt_for_broken_import(const std::optional<std::string>& thrown);
+
+  /// An import has replaced the whole state.
+  void end_broken_import();
+
+  [[nodiscard]] bool has_broken_import() const noexcept {
+    return halt_ && halt_->has_broken_import;
+  }
+
   // -- store failures (actors/store/README.md) ---------------------------------------------------------------------
 
   /// Halts if the store has failed, and reopens the partition in the replacement database.
@@ -239,13 +258,25 @@ public:
   /// Notifies the store, once, that its rows may be read.
   void report_store_readable();
 
-  /// True from a store failure until this replica's state has been rebuilt.
-  [[nodiscard]] bool has_lost_state() const noexcept {
-    return store_state_ == stored_state::failed || needs_reseed();
+  /// True from a store failure until the store is replaced.
+  [[nodiscard]] bool has_failed_store() const noexcept {
+    return store_.state == stored_state::failed;
   }
 
+  /// True from a store failure until this replica's state has been rebuilt.
+  [[nodiscard]] bool awaits_rebuild() const noexcept {
+    return has_failed_store() || store_.state == stored_state::missing;
+  }
+
+  /// True while only the state of another replica can end the halt.
+  [[nodiscard]] bool has_lost_state() const noexcept {
+    return awaits_rebuild() || has_broken_import();
+  }
+
+  /// True if the replica asks for that state by itself. Partition 0 does not after a broken import, because a reseed
+  /// holds back the map, and the import may fail again and again.
   [[nodiscard]] bool needs_reseed() const noexcept {
-    return store_state_ == stored_state::missing;
+    return store_.state == stored_state::missing || (replica_.id && has_broken_import() && !has_failed_store());
   }
 
   /// The status for a request that failed in the state machine. Callers retry elsewhere if the store is at fault.
@@ -263,6 +294,12 @@ public:
 private:
   enum class stored_state : std::uint8_t { restoring, complete, failed, missing };
 
+  struct store_watch {
+    get_durable_index reopen_request;
+    stored_state state = stored_state::restoring;
+    std::uint64_t epoch = 0;
+  };
+
   struct sent_batch {
     std::string type; ///< Of its first entry.
     time_point sent_at{};
@@ -279,6 +316,16 @@ private:
     bool is_stalled = false;
   };
 
+  /// True if it hangs, and no snapshot work explains that.
+  [[nodiscard]] bool is_stuck() const noexcept {
+    return hangs() && !is_excused();
+  }
+
+  [[nodiscard]] bool is_excused() const noexcept {
+    return excused_until_ != time_point{};
+  }
+
+  void watch_snapshot_work(bool moves_keys);
   void watch_queries();
   void announce_stall(bool is_stalled, bool has_changed);
   void report_stall();
@@ -303,9 +350,9 @@ private:
   std::optional<machine_halt> halt_;
   sent_entry last_skipped_entry_;
   map_version published_map_;
-  get_durable_index reopen_request_;
-  stored_state store_state_ = stored_state::restoring;
-  std::uint64_t store_epoch_ = 0;
+  store_watch store_;
+  snapshot_work& snapshot_work_;
+  time_point excused_until_{}; ///< Until then, slow snapshot work explains a silence. 0: it does not.
 };
 
 } // namespace kommander

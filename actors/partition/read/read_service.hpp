@@ -137,7 +137,10 @@ private:
       return replica_.reject(reply_to, std::move(*unknown));
     auto on_response = [=, this](const machine_response& response) mutable {
       result.time = replica_.ticket_clock.issue(replica_.now());
-      if (response.payload.size() <= response_bytes_max) {
+      if (machine_.halted() || !replica_.failure().empty()) { // the query may have followed the message that threw
+        auto error = machine_.halted() ? machine_.halt_error() : *replica_.check_running();
+        result = rejection_of(query{}, error.code, replica_.leader_info(), std::move(error.reason));
+      } else if (response.payload.size() <= response_bytes_max) {
         result.response = response.payload;
       } else {
         result.code = status::payload_too_large;

@@ -127,7 +127,8 @@ void copy_service::fail_part(snapshot_session session) {
 
 void copy_service::fail_state_copies(const operation_result& error) {
   for (const auto& [number, copy] : std::exchange(copies_, {})) {
-    exports_.close(raft_id{}, copy.session);
+    if (exports_.close(raft_id{}, copy.session) && !machine_.awaits_rebuild()) // a failed store has lost its exports
+      machine_.tell(end_export{replica_.id, copy.session});
     if (copy.reply_to)
       copy.reply_to({error.code, error.reason});
   }

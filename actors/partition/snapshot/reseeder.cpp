@@ -12,7 +12,7 @@ constexpr int leaderless_timeouts_max = 12;
 /// Limit on snapshots per reseed. Enforced only after `snapshot_step_timeout`: a slow leader sends old states at first.
 constexpr std::size_t reseed_sessions_max = 5;
 
-/// Delay before a store rebuild retries a failed reseed.
+/// Delay before a replica that has lost its state retries a failed reseed.
 constexpr std::chrono::seconds rebuild_backoff{3};
 
 constexpr auto silent_machine_text =
@@ -51,7 +51,7 @@ std::optional<operation_result> reseeder::check_reseed_possible() const {
              "the cause and restart the node, or restore a backup"}};
   if (machine_.halted_by(halt_cause::ended))
     return {{status::errored, "its state machine has ended. Restart the node first"}};
-  if (machine_.has_lost_state() && !machine_.needs_reseed())
+  if (machine_.has_failed_store())
     return {{status::storage_failed, "the whole store of this node has failed. The node rebuilds it automatically; the "
                                      "finding store_failed says what it is waiting for"}};
   if (machine_.blocks_import())
@@ -163,10 +163,10 @@ void reseeder::give_up(status code, const std::string& cause) {
   if (core.wants_snapshot())
     return; // the state machine has the last part, and its response decides
   retry_at_ = replica_.now() + rebuild_backoff;
-  auto reason = replica_.name() + " keeps its state: " + cause;
+  auto reason = replica_.name() + (machine_.has_broken_import() ? " stays halted: " : " keeps its state: ") + cause;
   replica_.log.warn("reseed rejected; {}", reason);
   respond_to_all(code, reason);
-  if (!previous_failure_.empty())
+  if (!previous_failure_.empty() && !machine_.has_broken_import()) // a halted replica does not use its state either
     replica_.fail(previous_failure_);
 }
 

@@ -35,7 +35,7 @@ public:
   /// Aborts a reseed whose snapshots keep restarting.
   void on_chunk(const snapshot_chunk& chunk);
 
-  /// Starts the reseed of a rebuilt store, times out callers, and aborts if no other node leads or the machine hangs.
+  /// Starts the reseed of a lost state, times out callers, and aborts if no other node leads or the machine hangs.
   void tick();
 
   void respond_to_all(status code, const std::string& reason);

@@ -129,7 +129,7 @@ void snapshot_transfer::continue_exports() {
 }
 
 /// The core learns what is applied a little later, and on a new leader only after a poll of the clocks. It would take a
-/// chunk beyond that for a faulty export, and leave the peer behind for `snapshot_step_timeout`.
+/// chunk beyond that for a faulty export, and fail the session.
 bool snapshot_transfer::is_export_ahead_of_core() const {
   const auto& core = replica_.core();
   return std::ranges::any_of(core.snapshots_sent().peers(), [&](raft_id peer) {
@@ -254,7 +254,11 @@ void snapshot_transfer::import_part(snapshot_import::part part, std::uint64_t en
     if (inflight_ && inflight_->session == session && inflight_->end == end)
       on_import_result(reply);
   };
-  auto on_error = [=, this](const caf::error& reason) { on_response({false, machine_.text_of(reason)}); };
+  auto on_error = [=, this](const caf::error& reason) {
+    if (auto thrown = cafx::exception_message(reason)) // even if the session has ended meanwhile
+      machine_.halt_for_broken_import(thrown);
+    on_response({false, machine_.text_of(reason)});
+  };
   import_state next{replica_.id, session, import_.index(), part.offset, std::move(part.data), part.last};
   machine_.ask<import_result>(machine, std::move(next), on_response, on_error);
 }
@@ -304,6 +308,7 @@ void snapshot_transfer::finish_import() {
   replica_.step(snapshot_imported_input{session, true});
   machine_.end_rebuild();
   if (!std::exchange(metadata_only_, false)) {
+    machine_.end_broken_import();
     machine_.resume(); // the snapshot covers the entry that halted the state machine
     machine_.begin_delivery();
   }

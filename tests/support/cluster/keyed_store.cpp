@@ -18,6 +18,7 @@ using sent_keys = std::map<std::string, std::size_t>;
 
 /// State in memory, which a crash loses.
 struct keyed_memory {
+  blocking_handlers handlers;
   std::map<std::pair<partition_id, std::uint64_t>, std::string> exports; ///< By partition and session.
   std::map<partition_id, std::string> staged;
   std::map<std::pair<partition_id, std::uint64_t>, sent_keys> ranges; ///< The same for exports under writes.
@@ -172,13 +173,25 @@ state_chunk next_part(const keyed_disk::state& from, const export_range& x, sent
   return {bytes{text}, bytes{"next"}, true};
 }
 
+state_chunk give_range(const keyed_disk::state& from, keyed_watch& watch, keyed_memory& memory, const export_range& x) {
+  watch.saves += x.cursor.empty() ? 1 : 0;
+  if (watch.exports_under_writes) {
+    auto part = next_part(from, x, memory.ranges[{x.what.source, x.session}]);
+    (x.fenced ? watch.fenced_bytes : watch.unfenced_bytes) += part.data.size();
+    return part;
+  }
+  if (x.cursor.empty())
+    memory.exports[{x.what.source, x.session}] = lines_of(moving_part(from, x.what));
+  return part_of(memory.exports.at({x.what.source, x.session}), x.cursor, x.bytes_max);
+}
+
 divisible_state_machine::behavior_type store(divisible_state_machine::stateful_pointer<keyed_memory> self,
                                              std::shared_ptr<keyed_disk> disk, std::shared_ptr<keyed_watch> watch) {
   return {
     [=](const apply_entries& x) {
       auto response = take(*disk, x);
       response.state_bytes = watch->reported_bytes;
-      return response;
+      return cafx::state(self).handlers.respond(self, {}, std::move(response));
     },
     [=](const get_durable_index& x) {
       const auto& own = disk->states[x.partition];
@@ -209,15 +222,9 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     [=](const export_range& x) -> caf::result<state_chunk> {
       if (watch->reject_export)
         return caf::make_error(caf::sec::runtime_error, "not today");
-      if (watch->exports_under_writes) {
-        auto part = next_part(disk->states[x.what.source], x, cafx::state(self).ranges[{x.what.source, x.session}]);
-        (x.fenced ? watch->fenced_bytes : watch->unfenced_bytes) += part.data.size();
-        return part;
-      }
-      if (x.cursor.empty())
-        cafx::state(self).exports[{x.what.source, x.session}] =
-          lines_of(moving_part(disk->states[x.what.source], x.what));
-      return part_of(cafx::state(self).exports.at({x.what.source, x.session}), x.cursor, x.bytes_max);
+      auto& memory = cafx::state(self);
+      auto time = x.cursor.empty() ? watch->save_time : std::chrono::milliseconds{0};
+      return memory.handlers.respond(self, time, give_range(disk->states[x.what.source], *watch, memory, x));
     },
     [=](const import_range& x) -> caf::result<import_result> {
       ++watch->imports;

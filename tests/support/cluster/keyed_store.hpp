@@ -41,6 +41,8 @@ struct keyed_watch {
   std::size_t unfenced_bytes = 0;           ///< Size of the parts that it has exported before a fence …
   std::size_t fenced_bytes = 0;             ///< … and after one.
   std::function<void()> on_import = {};     ///< Called for each part of a range.
+  std::chrono::milliseconds save_time{0};   ///< The first part of a range blocks the actor for this long.
+  std::size_t saves = 0;                    ///< Exports of ranges that have begun.
 };
 
 kommander::divisible_state_machine spawn_keyed_store(caf::actor_system& system, std::shared_ptr<keyed_disk> disk,

@@ -1,6 +1,7 @@
 /// Slow responses of the state machines in tests.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -17,5 +18,21 @@ caf::result<Response> respond_after(Self* self, std::chrono::milliseconds time, 
   kommander::cafx::await_response(*self, self->new_request_id(caf::message_priority::normal), timeout, time);
   return promise;
 }
+
+/// Imitates handlers that block their actor in virtual time: each response waits for the earlier ones.
+class blocking_handlers {
+public:
+  template <class Self, class Response>
+  caf::result<Response> respond(Self* self, std::chrono::milliseconds time, Response response) {
+    auto now = self->clock().now();
+    if (time.count() == 0 && busy_until_ < now)
+      return response;
+    busy_until_ = std::max(busy_until_, now) + time + std::chrono::milliseconds{1};
+    return respond_after(self, std::chrono::ceil<std::chrono::milliseconds>(busy_until_ - now), std::move(response));
+  }
+
+private:
+  caf::actor_clock::time_point busy_until_ = caf::actor_clock::time_point::min();
+};
 
 } // namespace cluster_test

@@ -13,6 +13,7 @@ struct vault_memory {
   std::map<std::uint64_t, std::string> exports;
   std::vector<caf::typed_response_promise<state_chunk>> unanswered;
   std::map<partition_id, std::string> staged;
+  blocking_handlers handlers;
 };
 
 applied take(vault_disk& disk, vault_watch& watch, partition_id partition, const std::vector<entry>& entries) {
@@ -33,6 +34,7 @@ state_chunk give(vault_disk& disk, vault_watch& watch, vault_memory& memory, con
   if (x.cursor.empty()) {
     memory.exports[x.session] = disk.states[x.partition].content;
     ++watch.open_exports;
+    ++watch.saves;
   }
   const auto& content = memory.exports.at(x.session);
   auto from = x.cursor.empty() ? 0 : std::stoul(std::string{x.cursor.view()});
@@ -54,6 +56,10 @@ import_result put(vault_disk& disk, vault_watch& watch, vault_memory& memory, co
     return {true, {}};
   if (watch.reject_import)
     return {false, "no room"};
+  if (watch.throw_at_import) {
+    disk.states[x.partition].content = staged.substr(0, staged.size() / 2);
+    throw std::runtime_error{"out of memory"};
+  }
   disk.states[x.partition] = {x.index, std::move(staged)};
   memory.staged.erase(x.partition);
   ++watch.imports;
@@ -64,10 +70,13 @@ import_result put(vault_disk& disk, vault_watch& watch, vault_memory& memory, co
 
 full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vault_memory> self,
                                         std::shared_ptr<vault_disk> disk, std::shared_ptr<vault_watch> watch) {
+  auto respond = [self](bool is_slow, std::chrono::milliseconds time, auto response) {
+    return cafx::state(self).handlers.respond(self, is_slow ? time : std::chrono::milliseconds{0}, std::move(response));
+  };
   return {
     [=](const apply_entries& x) -> caf::result<applied> {
       auto done = take(*disk, *watch, x.partition, x.entries);
-      return watch->apply_time.count() == 0 ? done : respond_after(self, watch->apply_time, done);
+      return watch->apply_time.count() == 0 ? respond(false, {}, done) : respond_after(self, watch->apply_time, done);
     },
     [=](const get_durable_index& x) -> caf::result<durable_state> {
       durable_state held{.index = disk->states[x.partition].index, .cluster = x.cluster, .results = stored_results{}};
@@ -79,13 +88,14 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
       if (watch->mute_export)
         return cafx::state(self).unanswered.emplace_back(self->make_response_promise<state_chunk>());
       auto part = give(*disk, *watch, cafx::state(self), x);
-      return watch->export_time.count() == 0 ? part : respond_after(self, watch->export_time, part);
+      return watch->export_time.count() == 0 ? respond(x.cursor.empty(), watch->save_time, part)
+                                             : respond_after(self, watch->export_time, part);
     },
     [=](const end_export& x) {
       if (cafx::state(self).exports.erase(x.session) > 0)
         --watch->open_exports;
     },
-    [=](const import_state& x) { return put(*disk, *watch, cafx::state(self), x); },
+    [=](const import_state& x) { return respond(x.last, watch->load_time, put(*disk, *watch, cafx::state(self), x)); },
     [=](const abort_import& x) { cafx::state(self).staged.erase(x.partition); },
   };
 }

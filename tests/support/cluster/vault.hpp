@@ -37,6 +37,10 @@ struct vault_watch {
   std::vector<std::uint64_t> applied;       ///< Indexes in order of arrival.
   std::chrono::milliseconds apply_time{0};  ///< Time until the response for entries.
   std::chrono::milliseconds start_time{0};  ///< Time until the response with the durable index.
+  std::chrono::milliseconds save_time{0};   ///< The first part of an export blocks the actor for this long.
+  std::chrono::milliseconds load_time{0};   ///< So does the last part of an import.
+  bool throw_at_import = false;             ///< Stores half of the snapshot as its state, and throws.
+  std::size_t saves = 0;                    ///< Exports that have begun.
 };
 
 inline void add_to(vault_disk::state& x, const kommander::entry& e) {

@@ -19,6 +19,7 @@ struct machine_script {
   std::vector<std::string> heard;
   bool holds = false; ///< True if responses to entries are held back.
   bool imports = true;
+  bool throws_at_import = false;
   applied response;
   durable_state durable;
   state_chunk range{bytes{"keys"}, {}, true}; ///< Response to `export_range`.
@@ -53,6 +54,8 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
     },
     [=](const end_export&) { note("end export"); },
     [=](const import_state& part) {
+      if (x->throws_at_import)
+        throw std::runtime_error{"out of memory"};
       return note("import " + std::string{part.data.view()}), import_result{x->imports, "no room"};
     },
     [=](const abort_import&) { note("abort import"); },

@@ -120,3 +120,14 @@ CAF_TEST(a read is rejected with an unknown policy and after a halt) {
   x.submit(part, read_barrier{x.p}, halted);
   CAF_CHECK(halted.is(status::errored) && halted->reason == x.machine.halted()->reason);
 }
+
+CAF_TEST(the response to a query is discarded if an import has thrown meanwhile) {
+  test::replying_replica x;
+  read_service reads{x.replica, x.machine, x.callers};
+  x.script->holds_queries = true;
+  test::response_slot<query_result> response;
+  x.submit(reads, query{.partition = x.p, .payload = bytes{"rows"}}, response);
+  x.run([&] { x.machine.halt_for_broken_import("out of memory"); });
+  x.release_machine();
+  CAF_CHECK(response.is(status::errored) && response->reason.contains("out of memory"));
+}

@@ -46,6 +46,27 @@ CAF_TEST(a rejected snapshot changes nothing) {
   CAF_CHECK(!x.machine.state().index() && !x.core.log().boundary().index && x.replica.is_running());
 }
 
+CAF_TEST(an exception in an import halts the replica until an import succeeds) {
+  follower_fixture x;
+  x.script->throws_at_import = true;
+  x.receive_snapshot();
+  CAF_REQUIRE(x.machine.has_broken_import());
+  CAF_CHECK(x.machine.halted()->reason.contains("out of memory") && x.machine.needs_reseed());
+  test::response_slot<state_part> part;
+  x.submit(x.copies, copy_state{x.p, 1, 0, 4096}, part);
+  CAF_CHECK(part.is(status::restore_in_progress));
+  x.script->throws_at_import = false;
+  x.receive_snapshot();
+  CAF_CHECK(!x.machine.halted() && !x.machine.is_state_untrusted);
+}
+
+CAF_TEST(an exception in the import of a backup stops the partition) {
+  follower_fixture x;
+  x.script->throws_at_import = true;
+  x.run([&] { x.snapshots.deliver_restored({}); });
+  CAF_CHECK(x.replica.failure().contains("out of memory"));
+}
+
 CAF_TEST(a snapshot of a higher version stops the partition before the state machine gets a part) {
   follower_fixture x;
   x.receive_snapshot(2);
