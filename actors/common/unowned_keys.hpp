@@ -5,8 +5,6 @@
 #include <string>
 #include <vector>
 
-#include <spdlog/fmt/fmt.h>
-
 #include "kommander/partition_map.hpp"
 
 namespace kommander {
@@ -31,12 +29,12 @@ inline std::vector<hash_range> unowned_ranges(const partition_map& map) {
 
 /// Returns the command that gives these key hashes an owner.
 inline std::string create_command_for(const hash_range& gap) {
-  return fmt::format("kommanderctl partition create --keys {} {}", gap.first, gap.last);
+  return "kommanderctl partition create --keys " + std::to_string(gap.first) + " " + std::to_string(gap.last);
 }
 
 /// Returns the error message for a request whose key has no owner in `map`.
 inline std::string unowned_key_error(const partition_map& map, std::uint32_t key_hash) {
-  auto text = fmt::format("no partition owns the key hash {}", key_hash);
+  auto text = "no partition owns the key hash " + std::to_string(key_hash);
   for (const auto& gap : unowned_ranges(map))
     if (gap.contains(key_hash))
       text += ". Create an empty one for its range: " + create_command_for(gap);

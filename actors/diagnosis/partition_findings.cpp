@@ -1,4 +1,6 @@
 // Findings about partitions and their replicas. Each stall names its cause.
+#include <spdlog/fmt/fmt.h>
+
 #include "actors/common/unowned_keys.hpp"
 #include "actors/diagnosis/finding_list.hpp"
 
