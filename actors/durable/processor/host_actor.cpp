@@ -1,12 +1,14 @@
 // The host: the worker on a partition's leader. `processor` makes the decisions, and its blocking work runs on a pool.
 #include <atomic>
 
+#include "actors/caf/caf_generation.hpp"
 #include "actors/common/entropy.hpp"
 #include "actors/common/node_local.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/effects/effect_executor.hpp"
 #include "actors/durable/host_calls.hpp"
 #include "actors/durable/processor/job_runner.hpp"
+#include "actors/durable/processor/job_timing.hpp"
 #include "actors/durable/processor/processor.hpp"
 #include "actors/durable/supervision/watchdog.hpp"
 #include "kommander/retry.hpp"
@@ -53,6 +55,7 @@ struct host_resources {
   std::shared_ptr<const application> handler_app = {}; ///< Without the effect functions, which may hold actor handles.
   std::shared_ptr<void> watchdog = {};
   std::shared_ptr<void> span_thread = {};
+  std::shared_ptr<job_timing> timing = {}; ///< Null with real threads.
 };
 
 /// The parts of the node that jobs use. The pool owns them on a job's behalf, because an abandoned thread must not delay a
@@ -266,6 +269,27 @@ private:
     return *hand_over_at_ - now;
   }
 
+  void run_job(job_kind kind, std::string_view type, std::function<void()> work, std::function<void()> on_done) {
+    const auto& timing = resources_->timing;
+    if (!timing || !timing->next)
+      return run_on_pool(kind, type, std::move(work), std::move(on_done));
+    // The delays stay outside the pool, where a job would keep the store of a crashed node open.
+    auto delays = timing->next(kind);
+    auto report = [this, delays, on_done = std::move(on_done)] {
+      run_after(delays.after, [this, on_done] { complete(on_done); });
+    };
+    run_after(delays.before, [=, this, work = std::move(work)] { run_on_pool(kind, type, work, report); });
+  }
+
+  /// Uses the timeout of a request that is never sent, so `action` ends with this actor.
+  void run_after(millis delay, std::function<void()> action) {
+    if (delay == millis{0})
+      return action();
+    cafx::await_response(
+      *this, new_request_id(caf::message_priority::normal),
+      [action = std::move(action)](cafx::message_content*, const caf::error&) { action(); }, delay);
+  }
+
   /// The pool takes its keys in turn, so accepted work does not queue behind requests, nor one partition behind another.
   void run_on_pool(job_kind kind, std::string_view type, std::function<void()> work, std::function<void()> on_done) {
     auto& pool = kind == job_kind::internal ? resources_->internal : *resources_->handlers;
@@ -332,7 +356,7 @@ private:
   std::uint64_t time_queries_ = 0;
   std::optional<hybrid_clock> log_clock_;
   std::unique_ptr<processor> core_; ///< Null until both clocks have arrived.
-  job_runner jobs_{std::bind_front(&host_impl::run_on_pool, this)};
+  job_runner jobs_{std::bind_front(&host_impl::run_job, this)};
   std::vector<std::pair<task_id, bytes>> arrived_;
   std::set<millis> wakeups_;
   std::optional<millis> hand_over_at_;
@@ -371,6 +395,8 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
     supervision->open(setup.directory + ".handlers", machine.store);
     resources->watchdog = start_watchdog(node, supervision, {handlers, effects});
   }
+  if (!setup.dedicated_threads)
+    resources->timing = node_local<job_timing>(&home, node.id());
   if (app->tracing && setup.dedicated_threads) {
     auto thread = app->tracing->start_thread();
     if (!thread)
