@@ -1,14 +1,14 @@
 # Durable actors in virtual time. Each file has the types of its application in a namespace of its own.
 set(kommander_virtual_time ON)
-add_library(durable_bank OBJECT bank_run.cpp index_run.cpp orders_run.cpp races_run.cpp transaction_run.cpp unique_run.cpp)
-target_link_libraries(durable_bank PRIVATE kommander_flags PUBLIC kommander kommander_linearizability)
+add_library(durable_bank OBJECT bank_run.cpp index_run.cpp mix_run.cpp orders_run.cpp races_run.cpp transaction_run.cpp unique_run.cpp)
+target_link_libraries(durable_bank PRIVATE kommander_flags PUBLIC kommander kommander_linearizability mix_workload)
 target_include_directories(durable_bank PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(durable_bank actor_test)
 kommander_tests(durable SOURCES asks_test.cpp effects_test.cpp batcher_test.cpp batcher_actor_test.cpp bank_test.cpp orders_test.cpp bounds_test.cpp kit_test.cpp limits_test.cpp messages_test.cpp releases_test.cpp
                 requests_test.cpp scaling_test.cpp timers_test.cpp tracing_test.cpp waits_test.cpp json_test.cpp schema_test.cpp inspection_test.cpp processor_test.cpp history_test.cpp delivery_test.cpp backlog_test.cpp supervision_test.cpp examples_test.cpp
                 commits_test.cpp receipts_test.cpp local_delivery_test.cpp staging_test.cpp allocations_test.cpp promises_test.cpp races_test.cpp pause_test.cpp salvage_test.cpp
                 indexes_test.cpp index_builder_test.cpp index_model_test.cpp transactions_test.cpp transaction_model_test.cpp
-                unique_keys_test.cpp unique_model_test.cpp rejected_steps_test.cpp
+                unique_keys_test.cpp unique_model_test.cpp mix_test.cpp mix_checker_test.cpp rejected_steps_test.cpp
                 LINK durable_bank kommander kommander_allocation)
 
 # kit_test.cpp runs the examples of this page.
