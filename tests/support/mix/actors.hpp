@@ -1,4 +1,4 @@
-/// The actor of the mixed workload. A handler draws its actions from the id of its input, and records them in its journal.
+/// The actor of the mixed workload. A handler draws its actions from its input and its state, and records them in its journal.
 #pragma once
 
 #include <array>
@@ -172,6 +172,8 @@ private:
     auto& known = heard[record.from];
     known = std::max(known, order.kind == act::outcome ? record.outcome.seen.version : order.issued_at + 1);
     turn now{order, here, {order.among.seed, order.id}, std::move(record), may_enlist && order.kind != act::enlist};
+    if (!now.random.one_in(3)) // most handlers decide by their state, so another attempt may do something else
+      now.random = {order.among.seed + (current.version << 32), order.id};
     take_time(now);
     is_closed = is_closed || order.closes;
     for (auto count = order.fuel == 0 ? 0 : 1 + now.random.below(2); count > 0; --count)
@@ -183,8 +185,8 @@ private:
     now.record.alias = alias;
     now.record.is_closed = is_closed;
     entries.put(current.version - 1, now.record);
-    // It comes last to leave most to roll back, and depends on the state, so that another attempt may end differently.
-    if (order.may_fail && (now.random.below(16) + current.version) % 16 == 0)
+    // The rejection comes last, so that there is most to roll back.
+    if (order.may_fail && now.random.one_in(16))
       throw rejection{"mix refuses the task"};
     return current;
   }
@@ -201,7 +203,8 @@ private:
                                act::enlist, act::enlist, act::timer, act::wait, act::condition, act::cancel};
     auto kind = kinds.at(now.random.below(kinds.size()));
     auto self = cast::number_of(now.here.name());
-    auto to = kind == act::timer ? self : now.random.below(now.order.among.size);
+    auto distance = now.random.one_in(2) ? 1 : now.random.below(now.order.among.size); // some channels are busy
+    auto to = kind == act::timer ? self : (self + distance) % now.order.among.size;
     auto can_enlist = now.may_enlist && to != self;
     if ((kind == act::enlist && !can_enlist) || (kind == act::condition && !(can_enlist && now.order.may_fail)))
       kind = act::send;

@@ -195,16 +195,20 @@ complaints workload::finish() {
   if (found.empty())
     found = poll([this] { return look_up_aliases(); });
   if (found.empty())
+    found = check_history();
+  if (found.empty())
     found = poll([this] { return find_leftovers(); });
-  if (!found.empty()) {
+  if (!found.empty())
     for (const auto& each : cluster_.find_problems().value_or(std::vector<actor_problem>{}))
       found.push_back(fmt::format("{} of {}: {}", to_string(each.kind), each.actor.name, each.reason));
-    return found;
-  }
+  return found;
+}
+
+complaints workload::check_history() {
   std::scoped_lock lock{records_->mutex};
   history_.writes = records_->writes;
   history_.reads = records_->reads;
-  found = find_violations(history_);
+  auto found = find_violations(history_);
   found.insert(found.end(), records_->errors.begin(), records_->errors.end());
   return found;
 }

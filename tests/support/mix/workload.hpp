@@ -73,8 +73,9 @@ private:
   complaints find_open_work(bool includes_waits);
   void retry_rejected_outcomes();
   complaints close_actors();
-  complaints find_leftovers();
   complaints look_up_aliases();
+  complaints check_history();
+  complaints find_leftovers();
 
   stage& cluster_;
   cast actors_;

@@ -46,7 +46,7 @@ void run_unique_keys(std::uint64_t seed, bank_stats& sum);
 /// A backup during such writes, and sometimes during a backfill. The restored claims must match the restored states.
 void run_unique_key_backup(std::uint64_t seed, bank_stats& sum);
 
-/// All features at once on a few actors with slow handlers (tests/support/mix). Odd seeds add the same faults.
+/// All features at once on a few actors with slow handlers (tests/support/mix). Every fourth seed adds the same faults.
 void run_mix(std::uint64_t seed, bank_stats& sum);
 
 } // namespace durable_test

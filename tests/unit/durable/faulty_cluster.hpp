@@ -10,6 +10,7 @@
 #include "kommander/backup.hpp"
 #include "tests/unit/durable/bank_run.hpp"
 #include "tests/unit/durable/inspected_cluster.hpp"
+#include "tests/unit/durable/slow_handlers.hpp"
 
 namespace durable_test {
 
@@ -45,6 +46,10 @@ public:
       random_{options.seed} {}
 
   static testing::cluster_options options_of(std::uint64_t seed) {
+    return options_of(seed, /*has_slow_handlers=*/seed % 3 == 2);
+  }
+
+  static testing::cluster_options options_of(std::uint64_t seed, bool has_slow_handlers) {
     auto adjust = [seed](raft_config& config) {
       config.proposal_timeout = seed % 3 == 0 ? 300ms : 1500ms;
       config.log_level = "critical"; // for `run_seeds`
@@ -54,7 +59,8 @@ public:
         config.log_tail_grace = 100ms;
       }
     };
-    return {.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
+    testing::cluster_options options{.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
+    return has_slow_handlers ? with_slow_handlers(options) : options;
   }
 
   /// With one replica of each partition, only the durable actors carry the time from one node to another.

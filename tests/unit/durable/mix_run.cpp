@@ -1,7 +1,6 @@
 // The mixed workload of tests/support/mix in virtual time.
 #include "tests/support/mix/workload.hpp"
 #include "tests/unit/durable/faulty_cluster.hpp"
-#include "tests/unit/durable/slow_handlers.hpp"
 
 namespace durable_test {
 
@@ -18,7 +17,7 @@ public:
   void run_workload() {
     await_leaders();
     network->set_faults({0, 0, 0, 0ms, 1ms * (1 + draw(8))}); // commits take time too
-    load(is_calm_ ? 24 : 6, 1ms * (5 + draw(60)));
+    load(is_calm_ ? 28 : 6, 1ms * (5 + draw(80)));
     if (!is_calm_) {
       run_faults(2, /*has_operator=*/false);
       await_partitions();
@@ -38,7 +37,7 @@ private:
   static millis timeout_of(std::uint64_t seed, bool is_calm) {
     if (is_calm)
       return durable_options{}.timeout;
-    return seed % 4 == 1 ? 2s : 6s;
+    return seed % 8 == 1 ? 2s : 6s;
   }
 
   void send_request() override {
@@ -90,14 +89,15 @@ private:
 } // namespace
 
 void run_mix(std::uint64_t seed, bank_stats& sum) {
-  auto is_calm = seed % 2 == 0;
-  auto options = faulty_cluster::options_of(seed);
-  options.partitions = std::array{1U, 2U, 1U, 3U}[seed / 2 % 4];
+  auto is_calm = seed % 4 != 1;
+  auto options = faulty_cluster::options_of(seed, /*has_slow_handlers=*/true);
+  options.partitions = std::array{1U, 2U, 1U, 3U}[seed / 8 % 4];
+  options.complete = [](raft_parts& parts, std::size_t) { parts.http_routes.clear(); }; // validating them is slow
   if (is_calm) { // the short timeouts of the other runs would count as faults
     options.adjust = [](raft_config& config) { config.log_level = "critical"; };
-    options.nodes = seed % 3 == 0 ? 3 : 1;
+    options.nodes = seed % 8 == 3 ? 3 : 1;
   }
-  mixed_cluster{with_slow_handlers(options), is_calm, sum}.run_workload();
+  mixed_cluster{options, is_calm, sum}.run_workload();
 }
 
 } // namespace durable_test

@@ -6,7 +6,7 @@
 using namespace durable_test;
 
 CAF_TEST(the guarantees hold when all features meet at a few slow actors) {
-  CAF_CHECK(run_seeds(run_mix, 60,
+  CAF_CHECK(run_seeds(run_mix, 48,
                       {{"transactions of requests", 30},
                        {"transactions of messages", 15},
                        {"transactions of timers", 2},

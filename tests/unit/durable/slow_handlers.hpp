@@ -18,7 +18,7 @@ public:
   using time_point = caf::actor_clock::time_point;
 
   explicit simulated_threads(std::uint64_t seed) : random_{seed} {
-    handlers_.resize(2 + random_() % 3);
+    handlers_.resize(2 + random_() % 4);
     internal_.resize(2);
   }
 
@@ -38,17 +38,13 @@ public:
 private:
   /// The slow ones outlast a commit, the wait for a local message, or a backoff.
   millis draw_duration() {
-    auto percentile = random_() % 100;
-    if (percentile < 50)
-      return millis{0};
-    if (percentile < 88)
-      return millis{1 + random_() % 4};
-    if (percentile < 97)
-      return millis{5 + random_() % 75};
-    return millis{100 + random_() % 400};
+    if (random_() % 100 >= slow_percent_)
+      return millis{random_() % 2 == 0 ? 0 : 1 + random_() % 4};
+    return millis{random_() % 4 != 0 ? 5 + random_() % 95 : 100 + random_() % 400};
   }
 
   std::mt19937_64 random_;
+  std::uint64_t slow_percent_ = 8 + random_() % 16;
   std::vector<time_point> handlers_, internal_; ///< When each thread is free.
 };
 
