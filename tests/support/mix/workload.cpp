@@ -200,7 +200,8 @@ complaints workload::finish() {
     found = poll([this] { return find_leftovers(); });
   if (!found.empty())
     for (const auto& each : cluster_.find_problems().value_or(std::vector<actor_problem>{}))
-      found.push_back(fmt::format("{} of {}: {}", to_string(each.kind), each.actor.name, each.reason));
+      found.push_back(
+        fmt::format("{} of {} with {}: {}", to_string(each.kind), each.actor.name, each.content, each.reason));
   return found;
 }
 
