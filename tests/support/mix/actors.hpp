@@ -35,7 +35,7 @@ struct task {
   task_id id = 0;
   std::uint32_t fuel = 0; ///< How many generations of further tasks it may cause.
   std::uint64_t issued_at = 0;
-  bool may_fail = true; ///< False for timers, outcomes and what they enlist, whose rejection would need an operator.
+  bool may_fail = true; ///< False if a rejection would need an operator, as for a timer or an outcome.
   bool closes = false;  ///< From then on the actor keeps its alias, and lets no read or promise wait.
 };
 KOMMANDER_FIELDS(task, among, kind, id, fuel, issued_at, may_fail, closes)
@@ -144,6 +144,7 @@ private:
     dice random;
     entry record;
     bool may_enlist;
+    bool may_be_rejected = order.may_fail; ///< True if its transaction may fail without the need for an operator.
   };
 
   /// An unexpected error counts as `unknown`, which the checker accepts from no ask.
@@ -172,14 +173,20 @@ private:
     auto& known = heard[record.from];
     known = std::max(known, order.kind == act::outcome ? record.outcome.seen.version : order.issued_at + 1);
     turn now{order, here, {order.among.seed, order.id}, std::move(record), may_enlist && order.kind != act::enlist};
+    auto handles_rejection = order.kind != act::enlist && now.random.one_in(3);
     if (!now.random.one_in(3)) // most handlers decide by their state, so another attempt may do something else
       now.random = {order.among.seed + (current.version << 32), order.id};
     take_time(now);
+    if (handles_rejection) { // the second run starts no transaction that could be rejected again
+      now.may_be_rejected = !here.transaction_rejection();
+      now.may_enlist = now.may_enlist && now.may_be_rejected;
+    }
     is_closed = is_closed || order.closes;
     for (auto count = order.fuel == 0 ? 0 : 1 + now.random.below(2); count > 0; --count)
       issue_any(now);
     if (!is_closed && now.random.one_in(8))
-      alias = order.may_fail && !now.random.one_in(4) ? order.among.alias_of(now.random.below(order.among.size)) : "";
+      alias =
+        now.may_be_rejected && !now.random.one_in(4) ? order.among.alias_of(now.random.below(order.among.size)) : "";
     current = {current.version + 1, order.id};
     settle_promises(now);
     now.record.alias = alias;
@@ -206,7 +213,7 @@ private:
     auto distance = now.random.one_in(2) ? 1 : now.random.below(now.order.among.size); // some channels are busy
     auto to = kind == act::timer ? self : (self + distance) % now.order.among.size;
     auto can_enlist = now.may_enlist && to != self;
-    if ((kind == act::enlist && !can_enlist) || (kind == act::condition && !(can_enlist && now.order.may_fail)))
+    if ((kind == act::enlist && !can_enlist) || (kind == act::condition && !(can_enlist && now.may_be_rejected)))
       kind = act::send;
     if (kind == act::cancel)
       return cancel_timer(now);
@@ -216,7 +223,7 @@ private:
 
   void issue(turn& now, act kind, std::uint32_t to) {
     auto id = now.order.id * 10 + now.record.outputs.size() + 1;
-    auto may_fail = kind == act::enlist ? now.order.may_fail : kind != act::timer;
+    auto may_fail = kind == act::enlist ? now.may_be_rejected : kind != act::timer;
     task next{now.order.among, kind, id, now.order.fuel - 1, current.version, may_fail};
     auto name = now.order.among.name_of(to);
     auto version = heard[to] + now.random.below(kind == act::wait ? 12 : 24);

@@ -30,8 +30,7 @@ result result_of_response(const failure_or<bytes>& response) {
 /// Returns the id of the outcome in a dead letter, whose content is the message of its ask.
 task_id outcome_in(const actor_problem& letter) {
   auto message = nlohmann::json::parse(letter.content);
-  const auto& id = (message.contains("content") ? message["content"] : message).at("id");
-  return outcome_id(id.is_string() ? std::stoull(id.get<std::string>()) : id.get<task_id>());
+  return outcome_id((message.contains("content") ? message["content"] : message).at("id").get<task_id>());
 }
 
 const char* name_of_input(act kind) {
