@@ -248,6 +248,12 @@ CAF_TEST(tests find transactions that messages block or starve) {
                  "a transaction lets later work pass if the message that it waits for needs that");
 }
 
+CAF_TEST(the mixed workload finds bugs where features meet) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("asks-rechecked-within-transaction", 100, durable_test::run_mix, "half of"), "");
+  // About one seed in a hundred has the timing. A repeated outcome shows as a dead letter.
+  CAF_CHECK_NOT_EQUAL(first_complaint("push-overtakes-local-message", 1000, durable_test::run_mix), "");
+}
+
 CAF_TEST(tests find bugs in unique keys) {
   for (const auto* bug : {"participant-claims-nothing", "repair-keeps-claims", "lookup-past-intent"})
     CAF_CHECK_NOT_EQUAL(first_complaint(bug, 60, durable_test::run_unique_keys), "");
