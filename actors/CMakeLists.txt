@@ -119,7 +119,7 @@ kommander_module(durable_access USES common
          durable/client/wait_core.cpp durable/client/finder.cpp durable/spawn_durable.cpp)
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
-         durable/admin/index_check.cpp durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
+         durable/admin/index_check.cpp durable/admin/locks.cpp durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
 kommander_module(export USES node LINK ${kommander_rocksdb} COLD
   ACTORS export/changed_actors.cpp export/export_actors.cpp export/replayed_backup.cpp export/stored_types.cpp export/table_writer.cpp)
 kommander_module(durable_kit USES durable PART_OF testing COLD

@@ -4,14 +4,10 @@ namespace kommander::row_storage {
 
 namespace {
 
-// Limits of a `deadline_page`.
-constexpr std::size_t page_keys_max = 512, page_tombstones_max = 4096, page_bytes_max = std::size_t{4} << 20;
-
 class guarded_reader final : public deadline_reader {
 public:
   guarded_reader(const slot& from, std::uint32_t key_hash, partition_id id, const std::atomic<bool>& is_replaced)
-    : slot_{from},
-      rows_{from, key_hash},
+    : rows_{from, key_hash},
       id_{id},
       is_replaced_{is_replaced} {}
 
@@ -31,28 +27,13 @@ public:
 
   [[nodiscard]] deadline_page scan_deadlines(std::uint8_t queue, hash_range keys, const deadline_cursor& first,
                                              time_span end) const override {
-    deadline_page page;
-    std::size_t visited = 0, size = 0;
-    auto collect = [&](std::string_view key, auto) {
-      auto row_key = row_key_of(key);
-      if (deadline_of(key) >= end || visited++ == page_keys_max || size >= page_bytes_max)
-        page.next = {deadline_of(key), std::move(row_key)};
-      else if (auto body = keys.contains(key_hash_of(row_key)) ? slot_.read_row_body(row_key) : std::nullopt;
-               matches_index_key(body, key))
-        size += page.rows.emplace_back(body->at(row_key)).value.size();
-      return !page.next;
-    };
-    rocksdb::ReadOptions options;
-    options.max_skippable_internal_keys = page_tombstones_max;
-    if (auto deleted = slot_.iterate(deadline_key(queue, first.deadline, first.row_key), end_of(deadline_table(queue)),
-                                     collect, options))
-      page.next = {deadline_of(*deleted), row_key_of(*deleted)};
+    auto page = rows_.scan_deadlines(queue, keys, first, end);
     require_active_slot();
     return page;
   }
 
   std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override {
-    auto rest = partition_reader{slot_, keys, {}}.list(names, keys, [&](const row& each) {
+    auto rest = rows_.list(names, keys, [&](const row& each) {
       require_active_slot();
       return visit(each);
     });
@@ -67,7 +48,6 @@ private:
                                + " during the read; read on its leader"};
   }
 
-  const slot& slot_;
   key_reader rows_;
   partition_id id_;
   const std::atomic<bool>& is_replaced_;

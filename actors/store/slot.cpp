@@ -78,6 +78,32 @@ void key_reader::scan(const name_range& names, const row_visitor& visit) const {
     slot_.iterate_rows(first, end, adapter);
 }
 
+deadline_page key_reader::scan_deadlines(std::uint8_t queue, hash_range keys, const deadline_cursor& first,
+                                         time_span end) const {
+  constexpr std::size_t page_keys_max = 512, page_tombstones_max = 4096, page_bytes_max = std::size_t{4} << 20;
+  deadline_page page;
+  std::size_t visited = 0, size = 0;
+  auto collect = [&](std::string_view key, auto) {
+    auto row_key = row_key_of(key);
+    if (deadline_of(key) >= end || visited++ == page_keys_max || size >= page_bytes_max)
+      page.next = {deadline_of(key), std::move(row_key)};
+    else if (auto body = keys.contains(key_hash_of(row_key)) ? slot_.read_row_body(row_key) : std::nullopt;
+             matches_index_key(body, key))
+      size += page.rows.emplace_back(body->at(row_key)).value.size();
+    return !page.next;
+  };
+  rocksdb::ReadOptions options;
+  options.max_skippable_internal_keys = page_tombstones_max;
+  if (auto deleted = slot_.iterate(deadline_key(queue, first.deadline, first.row_key), end_of(deadline_table(queue)),
+                                   collect, options))
+    page.next = {deadline_of(*deleted), row_key_of(*deleted)};
+  return page;
+}
+
+std::optional<std::string> key_reader::list(const name_range& names, hash_range keys, const row_visitor& visit) const {
+  return partition_reader{slot_, keys, {}}.list(names, keys, visit);
+}
+
 const key_rows& partition_reader::of(const request_key& key) const {
   if (!keys_.contains(key.hash()))
     throw std::out_of_range{"the key hash " + std::to_string(key.hash()) + " is not among the keys " + to_string(keys_)

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "actors/store/database.hpp"
+#include "actors/store/partition_access.hpp"
 #include "actors/store/records.hpp"
 
 namespace kommander::row_storage {
@@ -37,12 +38,15 @@ rocksdb::ReadOptions bulk_read_options();
 /// Returns the half-open range of row keys for these names.
 std::pair<std::string, std::string> row_key_range(std::uint32_t key_hash, const name_range& names);
 
-class key_reader final : public key_rows {
+class key_reader final : public deadline_reader {
 public:
   key_reader(const slot& from, std::uint32_t key_hash) : slot_{from}, key_hash_{key_hash} {}
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override;
   void scan(const name_range& names, const row_visitor& visit) const override;
+  [[nodiscard]] deadline_page scan_deadlines(std::uint8_t queue, hash_range keys, const deadline_cursor& first,
+                                             time_span end) const override;
+  std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override;
 
 private:
   const slot& slot_;

@@ -113,6 +113,8 @@ public:
     std::uint64_t count = 0;
     for (Json path = first; path.is_string() && std::cout.good();) {
       auto page = Json::parse(request(what, "GET", path.template get<std::string>()));
+      if (count == 0 && page.contains("state_error") && page.at("state_error") != "")
+        std::cerr << "! " << one_line(page.at("state_error")) << '\n';
       if (page.contains("sections"))
         page = Json(page.at("sections").at(0));
       for (const auto& element : page.at(field)) {

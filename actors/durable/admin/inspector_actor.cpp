@@ -3,7 +3,7 @@
 
 #include "actors/common/redaction.hpp"
 #include "actors/common/restore_pause.hpp"
-#include "actors/durable/admin/scans.hpp"
+#include "actors/durable/admin/locks.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/host_calls.hpp"
 #include "actors/durable/permissions.hpp"
@@ -24,6 +24,11 @@ constexpr std::size_t concurrent_queries_max = 8;
 constexpr millis leader_poll_timeout{2000}, leader_poll_interval{100};
 
 constexpr millis startup_wait_max{5000};
+
+/// The age at which a lock counts as stalled.
+constexpr millis lock_wait_max{2000};
+
+const std::vector<hash_range> all_keys{{0, key_hash_max}};
 
 using inspector_actor = durable_inspector::extend_with<cafx::typed<void(local_task)>>;
 
@@ -159,13 +164,19 @@ private:
       return finish(*error);
     auto prefix = prefix_of_type(row_kind::record, message.type);
     auto first = message.after.empty() ? prefix : name_of(row_kind::record, {message.type, message.after}) + '\0';
-    list(message, {{prefix}, first, {}, message.limit}, end, finish, [prefix](const page_scan& scan) {
+    auto make_page = [prefix](const page_scan& scan) {
       actor_page page;
       for (const auto& [row, each] : scan.rows())
         page.names.push_back(row.substr(prefix.size(), row.size() - prefix.size() - 1));
       if (scan.has_more() && !page.names.empty())
         page.next = page.names.back();
       return page;
+    };
+    list_query locks{{prefix_of_type(row_kind::intent, message.type)}, lock_group + first.substr(1)};
+    if (auto denied = narrow_listing(sender_, locks))
+      return finish(*denied);
+    read_after_locks(message, locks, all_keys, end, finish, [=, this](result_callback<actor_page> on_read) {
+      list(message, {{prefix}, first, {}, message.limit}, end, on_read, make_page);
     });
   }
 
@@ -207,7 +218,11 @@ private:
       return finish(*error);
     if (auto denied = check_inspection_access(sender_, message.actor))
       return finish(*denied);
-    query_store<actor_details>(hash_of(message.actor), message, end, std::move(finish));
+    auto hash = hash_of(message.actor);
+    auto read = [=, this](result_callback<actor_details> on_read) {
+      query_store<actor_details>(hash, message, end, std::move(on_read));
+    };
+    read_after_locks(message, {{name_of(row_kind::intent, message.actor)}}, {{hash, hash}}, end, finish, read);
   }
 
   void serve(const show_states& message, deadline end, result_callback<actor_summaries> finish) {
@@ -216,16 +231,22 @@ private:
     if (message.names.size() > inspection_page_max)
       return finish(invalid_argument("there are " + std::to_string(message.names.size()) + " names, but the maximum is "
                                      + std::to_string(inspection_page_max) + ": split them into several requests"));
+    std::vector<hash_range> keys;
     for (const auto& name : message.names) {
       if (auto error = check_name("the name of an actor", name))
         return finish(*error);
       if (auto denied = check_inspection_access(sender_, {message.type, name}))
         return finish(*denied);
+      auto hash = hash_of({message.type, name});
+      keys.push_back({hash, hash});
     }
-    auto on_scanned = [finish](failure_or<const states_scan*> found) {
-      finish(found ? failure_or<actor_summaries>{(*found)->summaries()} : found.error());
+    auto read = [=, this](result_callback<actor_summaries> on_read) {
+      auto on_scanned = [on_read](failure_or<const states_scan*> found) {
+        on_read(found ? failure_or<actor_summaries>{(*found)->summaries()} : found.error());
+      };
+      scan_all<states_scan>(end, on_scanned, message);
     };
-    scan_all<states_scan>(end, on_scanned, message);
+    read_after_locks(message, {{prefix_of_type(row_kind::intent, message.type)}}, keys, end, finish, read);
   }
 
   void serve(const check_indexes& message, deadline end, result_callback<index_check> finish) {
@@ -265,7 +286,13 @@ private:
         finish(counts);
       });
     };
-    scan_all<count_scan>(end, add_suspensions);
+    scan_all<count_scan>(end, [=, this](failure_or<const count_scan*> found) {
+      if (!found || !(*found)->has_locks())
+        return add_suspensions(found);
+      await_locks({{lock_group}}, all_keys, end, [=, this](const failure_or<listed_locks>& stalled) {
+        stalled ? scan_all<count_scan>(end, add_suspensions) : finish(stalled.error());
+      });
+    });
   }
 
   void serve(const repair_actor& message, deadline end, result_callback<repair_result> finish) {
@@ -407,6 +434,32 @@ private:
         return finish(failure{status::pending,
                               "the change is committed, but not all leaders have confirmed it: retry the request"});
       delayed_send(this, leader_poll_interval, local_task{[this, end, finish] { await_resumed_leaders(end, finish); }});
+    });
+  }
+
+  // -- locks ----------------------------------------------------------------------------------------------------------
+
+  /// A credential that may not see the locks goes on, because its own query gets the more precise error.
+  void await_locks(list_query locks, const std::vector<hash_range>& keys, deadline end,
+                   result_callback<listed_locks> finish) {
+    auto on_scanned = [finish](failure_or<const lock_scan*> found) {
+      if (!found && found.error().code != status::unauthorized)
+        return finish(found.error());
+      finish(found ? (*found)->stalled() : listed_locks{});
+    };
+    locks.limit = inspection_page_max;
+    scan_all<lock_scan>(end, on_scanned, locks, keys, std::min(lock_wait_max, time_until(end) / 2));
+  }
+
+  template <class Response>
+  void read_after_locks(const auto& message, const list_query& locks, const std::vector<hash_range>& keys, deadline end,
+                        result_callback<Response> finish, auto read) {
+    await_locks(locks, keys, end, [=](const failure_or<listed_locks>& stalled) {
+      if (!stalled)
+        return finish(stalled.error());
+      read([=](failure_or<Response> found) {
+        finish(found ? failure_or<Response>{mark_stalled(*stalled, message, *std::move(found))} : found.error());
+      });
     });
   }
 

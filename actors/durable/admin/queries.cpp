@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/admin/locks.hpp"
 #include "actors/durable/schema/index_fields.hpp"
 #include "actors/durable/storage/staging_rows.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
@@ -63,6 +64,8 @@ struct inspection_reader {
       return wrong_partition_error();
     outbox_view outbox{rows, *context.keys};
     count_response found{context.keys->first, context.keys->last, outbox.counts(), type_names(app)};
+    if (request.with_names) // any other caller could not list them
+      count_locks(*context.keys, rows, found.rows);
     found.paused_backup_time = app.supervision->paused_backup_time();
     found.is_backup_inconsistent = found.paused_backup_time == app.supervision->salvage_time();
     auto state = read_index_state(rows, *context.keys, *context.keys);
@@ -166,6 +169,8 @@ struct inspection_reader {
       return wrong_partition_error();
     if (request.prefixes.size() > listing_prefixes_max * actor_patterns_max)
       return invalid_argument("the inspection query has too many prefixes");
+    if (asks_for_locks(request))
+      return encode(list_locks(request, *context.keys, rows));
     list_response found{.last_hash = std::min(request.last_hash, context.keys->last), .types = type_names(app)};
     auto limit = std::clamp<std::size_t>(request.limit, 1, inspection_page_max);
     std::size_t size = 0, scanned = 0;

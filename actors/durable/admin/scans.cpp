@@ -1,5 +1,9 @@
 #include "actors/durable/admin/scans.hpp"
 
+#include <algorithm>
+
+#include "actors/durable/admin/locks.hpp"
+
 namespace kommander::durable {
 
 std::optional<scan_query> page_scan::next() {
@@ -121,6 +125,11 @@ actor_counts count_scan::counts() const {
     all.types.push_back(std::move(each));
   }
   return all;
+}
+
+bool count_scan::has_locks() const {
+  return std::ranges::any_of(responses_by_hash_,
+                             [](const auto& each) { return each.second.rows.contains(lock_group); });
 }
 
 std::optional<open_wait> count_scan::find_oldest(const std::string& type, wait_map count_response::*waits) const {

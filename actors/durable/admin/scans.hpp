@@ -76,6 +76,9 @@ public:
   void on_response(const scan_query& sent, count_response found);
   [[nodiscard]] actor_counts counts() const;
 
+  /// True if a partition has intents, whose changes the counts lack.
+  [[nodiscard]] bool has_locks() const;
+
 private:
   using wait_map = std::map<std::string, open_wait>;
 

@@ -45,20 +45,20 @@ export function actorPage(type, name, query) {
   ];
 }
 
-const stateOf = actor =>
-  actor.state_error
-    ? h('.inset', note('warning', textOf(actor.state_error)))
-    : actor.state
-      ? h(
-          '.inset.value',
-          h('pre', {tabindex: 0}, format.json(actor.state)),
-          h(
-            'p.dim',
-            `${format.size(actor.state_bytes)}, version ${actor.version}`,
-            actor.changed_at_ms > 0 && `, last changed ${format.dateTime(actor.changed_at_ms)}`,
-          ),
-        )
-      : empty('The actor has no state: no message has changed it, or it was destroyed.');
+const stateOf = actor => [
+  actor.state_error && h('.inset', note('warning', textOf(actor.state_error))),
+  actor.state
+    ? h(
+        '.inset.value',
+        h('pre', {tabindex: 0}, format.json(actor.state)),
+        h(
+          'p.dim',
+          `${format.size(actor.state_bytes)}, version ${actor.version}`,
+          actor.changed_at_ms > 0 && `, last changed ${format.dateTime(actor.changed_at_ms)}`,
+        ),
+      )
+    : !actor.state_error && empty('The actor has no state: no message has changed it, or it was destroyed.'),
+];
 
 const itemsOf = (actor, section) => actor.sections.find(x => x.name === section)?.items ?? [];
 const code = text => h('code', textOf(text));
@@ -131,7 +131,9 @@ function waitCard(actor, repair) {
     h(
       'ul.findings',
       itemsOf(actor, 'suspensions').map(x => suspensionItem(x, actor.type, repair)),
-      actor.state_error && waitItem('warning', 'Unknown', 0, 'Its state cannot be shown', dim('The reason is below.')),
+      actor.state_error &&
+        itemsOf(actor, 'locks').length === 0 &&
+        waitItem('warning', 'Unknown', 0, 'Its state cannot be shown', dim('The reason is below.')),
       problems,
       isIdle && idleItem(actor, repair),
       pending(false),

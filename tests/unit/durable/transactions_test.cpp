@@ -7,6 +7,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/admin/locks.hpp"
 #include "actors/durable/wire_status.hpp"
 #include "tests/unit/durable/manual_cluster.hpp"
 
@@ -139,6 +140,21 @@ struct two_partitions {
     must(x.await(prepare_bob([this] { x.lose<node_call>(); })));
     x.crash(anns_node);
     x.lose<>();
+  }
+
+  template <class Response>
+  failure_or<Response> inspect_at_bobs_node(const auto& request) {
+    auto open = x.ask<Response>(x.client(bobs_node).inspector(), request);
+    x.wait_until([&] { return open->done(); }, "the inspector responds");
+    if (!open->value)
+      return failure_of(*open->error);
+    return *open->value;
+  }
+
+  /// Returns as soon as a transaction has added a cent to this actor in Bob's partition. The decision is still on its way.
+  void pay_slowly(const std::string& name) {
+    x.network->set_faults({0, 0, 0, 20ms, 20ms});
+    must(x.call<wallet>(ann, transaction({{name, 1}}), {.node = anns_node}));
   }
 
   std::vector<actor_item> items_of(const std::string& name, const std::string& section) {
@@ -460,6 +476,58 @@ CAF_TEST(a query waits for the intent of an acknowledged transaction) {
   CAF_CHECK_EQUAL(join_with(must(x.await(query)).names, " "), bob);
 }
 
+CAF_TEST(an operator sees every acknowledged transaction) {
+  pay_slowly(bob);
+  auto shown = must(inspect_at_bobs_node<actor_details>(show_actor{{"wallet", bob}}));
+  CAF_CHECK_EQUAL(shown.state + shown.state_error, R"({"cents":1,"log":"1 "})");
+  pay_slowly(bob);
+  shown = must(inspect_at_bobs_node<actor_details>(show_actor{{"wallet", bob}, "history"}));
+  CAF_CHECK_EQUAL(shown.sections.at(0).items.size(), 2U);
+  pay_slowly(ben);
+  CAF_CHECK_EQUAL(join_with(must(inspect_at_bobs_node<actor_page>(list_actors{"wallet"})).names, " "),
+                  fmt::format("{} {} {}", ann, ben, bob));
+  pay_slowly(ben);
+  auto states = must(inspect_at_bobs_node<actor_summaries>(show_states{"wallet", {bob, ben}})).actors;
+  CAF_CHECK_EQUAL(states.at(1).state, R"({"cents":2,"log":"1 1 "})");
+  pay_slowly(name_in(2, "bea"));
+  CAF_CHECK_EQUAL(must(inspect_at_bobs_node<actor_counts>(count_actors{})).types.at(0).actors, 4U);
+}
+
+CAF_TEST(a stream of transactions does not starve an inspection) {
+  x.network->set_faults({0, 0, 0, 20ms, 20ms});
+  std::vector<testing::pending_ptr<failure_or<done>>> open;
+  for (auto i = 0; i < 100; ++i)
+    open.push_back(x.call_async<wallet>(ann, transaction({{bob, 1}}), {.node = anns_node}));
+  must(x.await(open.front()));
+  CAF_CHECK_EQUAL(must(inspect_at_bobs_node<actor_details>(show_actor{{"wallet", bob}})).state_error, "");
+  CAF_CHECK(!open.back()->done());
+}
+
+CAF_TEST(the view of an actor with a stalled lock is marked as outdated) {
+  must(x.call<wallet>(bob, adjust{1}));
+  must(x.call<wallet>(ben, adjust{2}));
+  commit_and_crash();
+  auto names_lock = [&](const std::string& text) { return text.contains("is locked by") && text.contains(ann); };
+  auto shown = must(inspect_at_bobs_node<actor_details>(show_actor{{"wallet", bob}}));
+  CAF_CHECK(shown.state == R"({"cents":1,"log":"1 "})" && names_lock(shown.state_error));
+  CAF_CHECK_EQUAL(std::ranges::find(shown.sections, "locks", &actor_section::name)->items.size(), 1U);
+  CAF_CHECK(names_lock(must(inspect_at_bobs_node<actor_details>(show_actor{{"wallet", bob}, "timers"})).state_error));
+  auto states = must(inspect_at_bobs_node<actor_summaries>(show_states{"wallet", {bob, ben}})).actors;
+  CAF_CHECK(states.at(0).state.empty() && names_lock(states.at(0).state_error));
+  CAF_CHECK_EQUAL(states.at(1).state + states.at(1).state_error, R"({"cents":2,"log":"2 "})");
+}
+
+CAF_TEST(a list fails rather than omit an actor that a stalled transaction has created) {
+  auto is_call_from_ann = [this](const raft_message& message) {
+    return std::holds_alternative<node_call>(message.body) && testing::node_number{message.from} == anns_node;
+  };
+  must(x.await(prepare_bob([&] { x.network->lose(is_call_from_ann); })));
+  auto list = inspect_at_bobs_node<actor_page>(list_actors{"wallet"});
+  CAF_CHECK(code_of(list) == status::lock_conflict && says(list, bob));
+  CAF_CHECK(inspect_at_bobs_node<actor_page>(list_actors{"wallet", bob}).ok());
+  CAF_CHECK(inspect_at_bobs_node<actor_counts>(count_actors{}).ok());
+}
+
 CAF_TEST(a decision passes the suspension of a type and follows a split) {
   commit_and_crash();
   must(x.repair({{"wallet", ""}, repair_kind::suspend}));
@@ -559,6 +627,28 @@ CAF_TEST(the statuses that an older release lacks travel as older ones) {
     CAF_CHECK(revealed.code == cause && revealed.message == "why");
     CAF_CHECK(durable::reveal_cause({status::rejected, reason}).code == status::rejected);
   }
+}
+
+CAF_TEST(the wait for locks follows splits and pages and ignores later locks) {
+  using namespace kommander::durable;
+  const durable_id ann{"wallet", "ann"}, bob{"wallet", "bob"};
+  auto lock_of = [](const durable_id& actor, const char* id) {
+    listed_row listed{name_of(row_kind::intent, actor)};
+    listed.problem.emplace().id = id;
+    return listed;
+  };
+  lock_scan scan{{{lock_group}}, {hash_range{}}, 1ms, {}};
+  scan.on_response(scan.next().value(), {.last_hash = 99, .rows = {lock_of(ann, "1")}, .rest = "Tx"});
+  auto moved = scan.next().value(), rest = scan.next().value();
+  CAF_CHECK(moved.keys == (hash_range{100, key_hash_max}) && std::get<list_query>(moved.body).first.empty());
+  CAF_CHECK(rest.keys == (hash_range{0, 99}) && std::get<list_query>(rest.body).first == "Tx");
+  scan.on_response(moved, {.last_hash = key_hash_max, .rows = {lock_of(bob, "2")}});
+  CAF_CHECK(!scan.next());
+  scan.on_response(rest, {.last_hash = 99});
+  auto again = scan.next().value();
+  CAF_CHECK(again.delay > 0ms && again.keys.contains(hash_of(ann)) && again.keys.contains(hash_of(bob)));
+  scan.on_response(again, {.last_hash = again.keys.last, .rows = {lock_of(ann, "3"), lock_of(bob, "2")}});
+  CAF_CHECK(!scan.next() && scan.stalled().size() == 1 && scan.stalled().contains(bob));
 }
 
 CAF_TEST(a standalone actor shows enlisted messages as sent ones) {
