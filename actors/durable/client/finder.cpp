@@ -14,6 +14,13 @@ namespace {
 
 constexpr std::size_t cursor_checksum_bytes = 4;
 
+/// A page ends with the result that brings it to this size. `read_all` has no cursor, so it fails above its limit.
+constexpr std::size_t page_results_bytes_max = std::size_t{8} << 20, all_results_bytes_max = std::size_t{64} << 20;
+
+/// Reads leave in rounds, because nothing tells the size of a result in advance. The largest round bounds the memory in
+/// flight, if small results are followed by ones of `durable_message_bytes_max`.
+constexpr std::size_t first_round_reads = 32, round_reads_min = 4, round_reads_max = 128;
+
 /// The bounds of the range are left out, so that a caller may move them between pages, as `until(now)` does.
 std::string cursor_checksum(const detail::query_plan& plan, std::string_view position) {
   auto content = std::tuple{plan.type, plan.range->index->name, plan.range->equal, plan.reverse, std::string{position}};
@@ -105,8 +112,7 @@ public:
       return finish(
         invalid_argument(fmt::format("read_all has {} names, but the maximum is {}: split them into several requests",
                                      plan_.names.size(), inspection_page_max)));
-    rows_.names = std::move(plan_.names);
-    read({});
+    read_next_round();
   }
 
 private:
@@ -127,16 +133,21 @@ private:
                 fmt::format("several actors had this value before the unique key {0}.{1} existed: list them with "
                             "kommanderctl actor find {0} {1} --duplicates, and change all but one",
                             plan_.type, plan_.range->index->name)});
-    const auto& positions = found->positions;
+    positions_ = found->positions;
     rows_.count = found->count;
-    for (const auto& each : positions)
-      rows_.names.emplace_back(actor_at(each));
-    if (found->has_more && !positions.empty())
-      rows_.next = to_hex(cursor_checksum(plan_, positions.back()) + positions.back());
+    auto& names = plan_.read ? plan_.names : rows_.names;
+    for (const auto& each : positions_)
+      names.emplace_back(actor_at(each));
+    if (found->has_more && !positions_.empty())
+      rows_.next = cursor_after(positions_.back());
     if (plan_.read)
-      read(positions);
+      read_next_round();
     else
       finish(std::move(rows_));
+  }
+
+  [[nodiscard]] std::string cursor_after(const std::string& position) const {
+    return to_hex(cursor_checksum(plan_, position) + position);
   }
 
   /// The first actor coordinates.
@@ -162,14 +173,23 @@ private:
     finish(std::move(rows_));
   }
 
-  /// `positions` is empty if the names are not from an index.
-  void read(const std::vector<std::string>& positions) {
+  /// Returns as many reads as probably fit.
+  [[nodiscard]] std::size_t round_size() const {
+    if (reads_ == 0)
+      return first_round_reads;
+    auto space = (plan_.range ? page_results_bytes_max : all_results_bytes_max) - results_bytes_;
+    return std::clamp(space / largest_result_bytes_ + 1, round_reads_min, round_reads_max);
+  }
+
+  void read_next_round() {
+    if (reads_ == plan_.names.size())
+      return finish(std::move(rows_));
     std::vector<std::pair<durable_id, actor_request>> requests;
-    for (std::size_t i = 0; i < rows_.names.size(); ++i) {
+    for (auto i = reads_, end = std::min(reads_ + round_size(), plan_.names.size()); i < end; ++i) {
       actor_request request{*plan_.read};
-      if (!positions.empty())
-        request.found_by = index_entry_id{plan_.range->index->name, positions[i]};
-      requests.emplace_back(durable_id{plan_.type, rows_.names[i]}, std::move(request));
+      if (plan_.range)
+        request.found_by = index_entry_id{plan_.range->index->name, positions_[i]};
+      requests.emplace_back(durable_id{plan_.type, plan_.names[i]}, std::move(request));
     }
     send_together(
       through_.batcher, std::move(requests), plan_.schema,
@@ -177,20 +197,36 @@ private:
   }
 
   void on_read(std::vector<failure_or<bytes>> results) {
-    auto names = std::exchange(rows_.names, {});
-    for (std::size_t i = 0; i < names.size(); ++i) {
-      auto code = results[i] ? status::success : results[i].error().code;
+    for (auto& result : results) {
+      auto position = reads_++;
+      auto code = result ? status::success : result.error().code;
       // These concern the caller, and would be the same for every actor of an index.
       if (plan_.range && (code == status::unauthorized || code == status::schema_conflict))
-        return finish(results[i].error());
-      if (plan_.is_snapshot && !results[i])
-        return finish(results[i].error());
+        return finish(result.error());
+      if (plan_.is_snapshot && !result)
+        return finish(result.error());
       if (plan_.range && code == status::not_found)
         continue;
-      rows_.names.push_back(std::move(names[i]));
-      rows_.results.push_back(std::move(results[i]));
+      auto size = result ? result->size() : 0;
+      results_bytes_ += size;
+      largest_result_bytes_ = std::max(largest_result_bytes_, size);
+      if (results_bytes_ > all_results_bytes_max)
+        return finish(oversized_results_error());
+      rows_.names.push_back(std::move(plan_.names[position]));
+      rows_.results.push_back(std::move(result));
+      if (plan_.range && results_bytes_ >= page_results_bytes_max && reads_ < plan_.names.size()) {
+        rows_.next = cursor_after(positions_[position]);
+        return finish(std::move(rows_));
+      }
     }
-    finish(std::move(rows_));
+    read_next_round();
+  }
+
+  [[nodiscard]] failure oversized_results_error() const {
+    return {status::payload_too_large,
+            fmt::format("the first {} of the {} results of read_all have {} bytes, but the maximum for all is {}: pass "
+                        "fewer names, or use a read with a smaller result",
+                        reads_, plan_.names.size(), results_bytes_, all_results_bytes_max)};
   }
 
   /// An exception would end the actor that runs the callback, and that may be the client's only batcher.
@@ -207,9 +243,13 @@ private:
   }
 
   query_route through_;
-  detail::query_plan plan_;
+  detail::query_plan plan_; ///< Its names are the actors to read, also if an index has found them.
   detail::query_callback on_done_;
   detail::query_rows rows_;
+  std::vector<std::string> positions_; ///< The index entries of these names.
+  std::size_t reads_ = 0;              ///< How many of the names have a result.
+  std::size_t results_bytes_ = 0;
+  std::size_t largest_result_bytes_ = 1;
 };
 
 } // namespace

@@ -92,6 +92,37 @@ KOMMANDER_FIELDS(banner, text)
 KOMMANDER_DURABLE(banner, place)
 KOMMANDER_INDEX(banner, by_text, text)
 
+struct get_scan {
+  std::string from = {}; ///< Albums with a lower name have none.
+};
+KOMMANDER_FIELDS(get_scan, from)
+
+struct album {
+  std::string city;
+
+  static inline std::set<std::string> scanned;
+
+  void on(const place& next) {
+    city = next.city;
+  }
+
+  std::string on(const get_scan& order, const context& here) const {
+    scanned.insert(here.name());
+    return std::string(here.name() < order.from ? 0 : 400'000, 's');
+  }
+};
+KOMMANDER_FIELDS(album, city)
+KOMMANDER_DURABLE(album, place, get_scan)
+KOMMANDER_INDEX(album, albums_by_city, city)
+
+/// The names sort like their numbers.
+std::vector<std::string> album_names(std::size_t count) {
+  std::vector<std::string> names;
+  while (names.size() < count)
+    names.push_back(std::to_string(1000 + names.size()));
+  return names;
+}
+
 std::string names_in(const failure_or<actor_page>& page) {
   return join_with(must(page).names, " ");
 }
@@ -194,6 +225,41 @@ CAF_TEST(a cluster ends while a query waits for its retry) {
     CAF_REQUIRE(!open->done());
   }
   CAF_CHECK(open->done() && !*open->value);
+}
+
+CAF_TEST(a page of large results ends early and reads few actors beyond its end) {
+  inspected_cluster x{testing::release_of<album>(), {.nodes = 1, .partitions = 2}};
+  auto names = album_names(250);
+  for (const auto& name : names)
+    x.call_async<album>(name, place{});
+  x.wait_until_idle();
+  auto page_of = [&](const get_scan& read, page_options options) {
+    album::scanned.clear();
+    return must(x.run(x.client().find(albums_by_city(), read, std::move(options))));
+  };
+  for (auto reverse : {false, true}) {
+    auto first = page_of({}, {.limit = 1000, .reverse = reverse});
+    CAF_CHECK_EQUAL(first.actors.size(), 21U);
+    CAF_CHECK_EQUAL(album::scanned.size(), 32U);
+    auto second = page_of({}, {.limit = 1, .reverse = reverse, .after = first.next.value_or("")});
+    CAF_CHECK_EQUAL(second.actors.at(0).name, reverse ? "1228" : "1021");
+  }
+  CAF_CHECK_EQUAL(page_of({"1032"}, {.limit = 1000}).actors.size(), 32U + 21U);
+  CAF_CHECK_EQUAL(album::scanned.size(), 32U + 128U);
+  auto full = page_of({"1229"}, {.limit = 1000}); // its last result reaches the limit
+  CAF_CHECK(join_with(full.actors, " ", &actor_result<std::string>::name) == join_with(names, " ") && !full.next);
+}
+
+CAF_TEST(reading named actors stops as soon as their results are too large) {
+  inspected_cluster x{testing::release_of<album>(), {.nodes = 1, .partitions = 2}};
+  auto names = album_names(1000);
+  album::scanned.clear();
+  auto refused = x.run(x.client().read_all<album>(names, get_scan{}));
+  CAF_CHECK(code_of(refused) == status::payload_too_large && says(refused, "the first 168 of the 1000 results"));
+  CAF_CHECK_LESS(album::scanned.size(), 180U);
+  auto all = must(x.run(x.client().read_all<album>(names, get_scan{"1970"})));
+  CAF_CHECK(join_with(all, " ", &actor_result<std::string>::name) == join_with(names, " "));
+  CAF_CHECK(must(all.at(969).result).empty() && must(all.at(970).result).size() == 400'000);
 }
 
 CAF_TEST(a standalone actor enforces the limits of its indexes) {
