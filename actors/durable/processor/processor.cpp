@@ -8,7 +8,7 @@ namespace {
 constexpr std::size_t actor_due_rows_max = 256;
 constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 
-/// Pause between the pages of a retry pass that would mostly read rows of a type whose queue is full.
+/// Pause between the pages of a retry pass that would mostly read rows of an actor or type whose queue is full.
 constexpr millis skipping_pass_pause{100};
 
 /// Nothing tells a host that the cluster has been resumed.
@@ -211,17 +211,17 @@ void processor::rewind_to_skipped_rows() {
   }
 }
 
-/// True if a type's queue is full, and nobody waits for the retry pass.
+/// True if the queue of an actor or a type is full, and nobody waits for the retry pass.
 bool processor::would_skip_again(due_queue queue) const {
-  auto has_full_type = false;
+  auto has_full_queue = false;
   for (const auto& [key, deadline] : skipped_) {
     if (key.second != queue)
       continue;
     if (!deadline)
       return false;
-    has_full_type |= key.first.name.empty();
+    has_full_queue = true;
   }
-  return has_full_type;
+  return has_full_queue;
 }
 
 void processor::admit_due_row(due_queue queue, const std::string& name, millis deadline, bool is_retry) {

@@ -117,6 +117,21 @@ CAF_TEST(a timer does not wait until a busy actor has worked off its earlier one
   CAF_CHECK_EQUAL(sum_of(bob), 3000);
 }
 
+CAF_TEST(the reads for a timer do not grow with the due timers of its actor) {
+  auto reads_per_timer = [&](const durable_id& actor, int count) {
+    for (auto i = 0; i < count; ++i)
+      store_timer(actor, i, now + 1s + millis{i / 100});
+    restart();
+    commit();
+    auto before = rows.reads;
+    pass_time(2s);
+    CAF_CHECK_EQUAL(sum_of(actor), count);
+    return static_cast<double>(rows.reads - before) / count;
+  };
+  auto few = reads_per_timer(ann, 1500);
+  CAF_CHECK_LESS(reads_per_timer(bob, 4500), 1.2 * few);
+}
+
 CAF_TEST(a full queue at one actor leaves the partition open and holds no worker task) {
   auto slow = hang(bob);
   std::size_t tasks = 1;
