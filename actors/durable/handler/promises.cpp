@@ -70,6 +70,8 @@ void handler_invoker::find_broken_promises() {
   std::vector<std::uint64_t> kept;
   if (record_.state)
     kept = promises_in(context_.app->find(self().type)->state_shape(), record_.state->view());
+  if (kept == record_.promises) // as with a queue, or a map by a rising id
+    return;
   std::ranges::sort(kept);
   auto is_dropped = [&](std::uint64_t promise) { return !std::ranges::binary_search(kept, promise); };
   if (std::erase_if(record_.promises, is_dropped) > 0) // their requests may be too large for this run

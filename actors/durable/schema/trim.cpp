@@ -26,7 +26,6 @@ struct field_trimmer {
   std::string_view pending = in.rest();
   std::string out = {};
   std::uint64_t memory = 0;
-  std::vector<std::uint64_t>* promises = nullptr; ///< If set, receives their numbers.
 
   /// Returns true if the value is zero. `defaults` is null where the reader constructs a fresh value.
   bool copy(const shape& type, const zero_map* defaults = nullptr) {
@@ -79,8 +78,6 @@ struct field_trimmer {
     if (!in.ok())
       return false;
     flush();
-    if (promises != nullptr && type.is_promise && found > 0)
-      promises->push_back(detail::value_reader{in.rest()}.get_unsigned());
     if (defaults == nullptr && fixed == nullptr)
       defaults = &zero_defaults(type);
     auto limit = fixed != nullptr && fixed->contains(&type) ? fixed->at(&type) : found;
@@ -116,6 +113,46 @@ struct field_trimmer {
     for (std::size_t i = 0; i < type.parts.size(); ++i)
       zeros.is_zero &= mark(type.parts[i].source(), zeros.parts[i]);
     return zeros.is_zero;
+  }
+};
+
+/// Runs after each handler of an actor with pending promises, so unlike `field_trimmer` it copies nothing.
+struct promise_finder {
+  detail::value_reader in;
+  std::vector<std::uint64_t> found = {};
+
+  void search(const shape& type) {
+    switch (type.is) {
+      case shape::form::timestamp: in.get_fixed(); [[fallthrough]];
+      case shape::form::flag:
+      case shape::form::integer: in.get_unsigned(); break;
+      case shape::form::real: in.get_fixed(type.size); break;
+      case shape::form::text: in.get_text(); break;
+      case shape::form::table: search(detail::shape_of<detail::table_head>()); break;
+      case shape::form::structure: search_struct(type); break;
+      case shape::form::pair:
+      case shape::form::tuple: search_parts(type, 0, type.parts.size()); break;
+      case shape::form::variant: search(type.parts[in.get_unsigned(type.parts.size() - 1)].source()); break;
+      default: // an optional has 0 or 1 element
+        for (auto count = in.get_count(); count > 0 && in.ok(); --count)
+          search_parts(type, 0, type.parts.size());
+    }
+  }
+
+  void search_parts(const shape& type, std::size_t first, std::size_t end) {
+    for (auto i = first; i < end && in.ok(); ++i)
+      search(type.parts[i].source());
+  }
+
+  void search_struct(const shape& type) {
+    auto outer = in.at;
+    auto fields = in.begin_struct(type.name);
+    in.expect_known("field", fields, type.parts.size());
+    auto has_number = type.is_promise && fields > 0 && in.ok();
+    if (has_number)
+      found.push_back(in.get_unsigned());
+    search_parts(type, has_number ? 1 : 0, fields);
+    in.at = outer;
   }
 };
 
@@ -260,10 +297,9 @@ bool is_well_formed(const shape& type, std::string_view data) {
 }
 
 std::vector<std::uint64_t> promises_in(const shape& type, std::string_view data) {
-  const field_counts all;
-  std::vector<std::uint64_t> found;
-  field_trimmer{.in = detail::value_reader{data}, .fixed = &all, .promises = &found}.copy(type);
-  return found;
+  promise_finder finder{detail::value_reader{data}};
+  finder.search(type);
+  return std::move(finder.found);
 }
 
 bytes with_all_fields(const shape& type, std::string_view data) {
