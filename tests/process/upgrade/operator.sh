@@ -65,24 +65,21 @@ check_store() {
   prints '' new list leased/long
 }
 
-# propose_counted CLIENT SEQUENCE: the store rejects the payload when it applies the entry, and the session keeps that result.
-propose_counted() {
-  http /v1/propose -H 'Content-Type: application/json' \
-    -d "{\"key\": \"counted\", \"payload\": \"x\", \"client\": $1, \"sequence\": $2}" | tee -a /dev/stderr || true
-}
-index_of_counted() { propose_counted "$@" | jq -e '.index | select(. > 0)'; }
-
-check_counted_session() {
-  await prints "$(cat counted)" index_of_counted 7 1
-  test "$(index_of_counted 7 2)" -gt "$(cat counted)"
-  propose_counted 8 1 | says session_expired
+# index_in_session SEQUENCE: the store rejects the payload when it applies the entry, and the session keeps that result.
+index_in_session() {
+  { http /v1/propose -H 'Content-Type: application/json' \
+    -d "{\"key\": \"session\", \"payload\": \"x\", \"client\": 7, \"sequence\": $1}" || true; } |
+    tee -a /dev/stderr | jq -e '.index | select(. > 0)'
 }
 
-# The previous kommanderctl cannot verify sessions of format 3.
-check_old_backup_fails() {
-  fails old backup create unverified
-  for ctl in old new; do fails $ctl backup check unverified; done
-  fails new backup restore unverified --node-name n1 --initial-members n1@127.0.0.1:7100 --data-dir unrestored
+open_session() {
+  date +%s%6N >sequence
+  await index_in_session $(cat sequence) >index
+}
+
+check_session() {
+  await prints $(tail -n 1 index) index_in_session $(cat sequence)
+  test "$(index_in_session $(($(cat sequence) + 1)))" -gt $(tail -n 1 index)
 }
 
 put_once() { $1 put load-$1-$2/key x --if-absent --idempotency-key $2; }
@@ -95,58 +92,98 @@ watch() {
   KOMMANDER_CONFIG=$(realpath $1.conf) exec kommanderctl watch load --json "${@:3}" >$2
 }
 
+# -- durable actors ------------------------------------------------------------------------------------------------------
+
+# send ACTOR/MESSAGE JSON [KEY]: any node may be down, so each call takes a random one.
+send() { node=$((RANDOM % 3)) http /v1/actors/$1 -d "${2:-}" ${3:+-H "Idempotency-Key: $3"} | jq -c '.response // .'; }
+responds() { prints "$1" send "${@:2}"; }
+open_work() { http /v1/actors | jq -r '[.types[] | .outbox, .timers, .effects, .dead_letters, .asks, .promises] | add'; }
+
 # -- the bank ------------------------------------------------------------------------------------------------------------
 
-send() { http /v1/actors/account/$1 -d "$2" ${3:+-H "Idempotency-Key: $3"} | jq -c '.response // .'; }
-has_funds() { prints "{\"available\":$2,\"reserved\":${3:-0}}" send $1/get_funds; }
-open_work() { http /v1/actors | jq -r '.types[0] | "\(.outbox) messages, \(.timers) timers, \(.effects) effects, \(.dead_letters) dead"'; }
-deposit_once() { node=$((RANDOM % 3)) prints $1 send saver/deposit '{"cents": 1}' $1; }
-effect_ids() { { grep -ho "^$1 .* to $2:" n?/output || true; } | cut -d ' ' -f 2,4 | sort -u; }
-count_effects() { effect_ids "$@" | wc -l; }
+capital=1000000
+has_funds() { responds "{\"available\":$2,\"reserved\":${3:-0}}" account/$1/get_funds; }
 
-# Every request has an idempotency key, so a second run must get the same responses and change nothing.
-send_orders() {
-  await prints 1000 send ann/deposit '{"cents": 1000}' wage
-  prints 7 send hanging/deposit '{"cents": 7}' gift
-  for i in {1..16}; do
-    prints $((1000 - 10 * i)) send ann/transfer "{\"to\": \"payee-$((i % 8))\", \"cents\": 10}" transfer-$i
-  done
-  prints 839 send ann/reserve '{"id": "overdue", "cents": 1, "lasts": 1}' overdue
-  prints 819 send ann/reserve '{"id": "soon", "cents": 20, "lasts": 20000}' soon
-  prints 519 send ann/reserve '{"id": "later", "cents": 300, "lasts": 3600000}' later
+open_accounts() {
+  await responds $capital account/payer/deposit "{\"cents\": $capital}" capital
+  await responds $capital account/lender/deposit "{\"cents\": $capital}" capital
+  await send account/lender/reserve '{"id": "kept", "cents": 5, "lasts": 3600000}' kept
 }
 
-check_orders_are_open() {
-  await prints '16 messages, 3 timers, 2 effects, 0 dead' open_work
-  await prints 2 count_effects attempt '.*'
-  effect_ids attempt '.*' >attempts
-  has_funds ann 519 321
+# The balance in each response shows a request that was lost or repeated at once.
+deposit_once() { responds $1 account/saver/deposit '{"cents": 1}' $1; }
+
+# A transaction pays 1 cent, and a message 10. A timer returns a reservation, some seconds and perhaps a release later.
+pay_once() {
+  local payee=payee-$(($1 % 8)) rest=$((capital - 11 * $1))
+  responds $((rest + 10)) account/payer/transfer "{\"to\": \"$payee\", \"cents\": 1}" transfer-$1 &&
+    responds $rest account/payer/reserve "{\"id\": \"$1\", \"cents\": 10, \"lasts\": 3600000}" reserve-$1 &&
+    send account/payer/capture "{\"id\": \"$1\", \"to\": \"$payee\"}" capture-$1 &&
+    send account/lender/reserve "{\"id\": \"$1\", \"cents\": 1, \"lasts\": 5000}" loan-$1
 }
 
-# A timer that fired twice would fail, and remain.
-check_orders_are_done() {
-  await prints '0 messages, 1 timers, 0 effects, 0 dead' open_work
-  send_orders
-  fails send ann/deposit '{"cents": 1}' wage | says key_conflict
-  has_funds ann 540 300
-  has_funds hanging 7
-  for i in {0..7}; do has_funds payee-$i 20; done
-  effect_ids mail '.*' | diff attempts -
-
-  send ann/capture '{"id": "later", "to": "payee-0"}' # cancels an old timer, and continues an old channel
-  await prints '0 messages, 0 timers, 0 effects, 0 dead' open_work
-  has_funds payee-0 320
-  for ctl in old new; do $ctl actor show account ann | says '"balance": 540'; done
-  new check
+check_old_tool() {
+  await old status
+  await old actor types
+  await old actor list account | says saver
+  await old actor show account saver | says '"balance":'
+  await old actor send account visitor deposit '{"cents": 3}' --idempotency-key visit | says 3
 }
 
-# After `bank --load` and `deposit_once` have ended.
+# After the load has ended. A timer that fired twice would fail, and remain.
 check_books() {
-  await prints '0 messages, 0 timers, 0 effects, 0 dead' open_work
-  for i in {0..49}; do send customer-$i/get_funds; done | prints 5000000 jq -s 'map(.available) | add'
-  deposits=$(wc -l <saver.acknowledged)
+  await has_funds lender $((capital - 5)) 5
+  await send account/lender/capture '{"id": "kept", "to": "heir"}' capture # cancels a timer of the previous release
+  await prints 0 open_work
+  has_funds heir 5
+  for i in {0..49}; do send account/customer-$i/get_funds; done | prints 5000000 jq -s 'map(.available) | add'
   deposit_once 1
-  has_funds saver $deposits
-  prints $deposits count_effects mail saver
-  new check
+  pay_once 1
+  fails send account/saver/deposit '{"cents": 2}' 1 | says key_conflict
+  has_funds saver $(wc -l <deposits.acknowledged)
+  payments=$(wc -l <payments.acknowledged)
+  has_funds payer $((capital - 11 * payments))
+  for i in {0..7}; do has_funds payee-$i $((11 * ((payments + (8 - i) % 8) / 8))); done
+  for ctl in old new; do $ctl check; done
+}
+
+# An effect may run again, but keeps its id.
+check_mails() { grep -ho '^mail .* to saver:' n?/output | sort -u | prints $(wc -l <deposits.acknowledged) wc -l; }
+
+# -- the shop ------------------------------------------------------------------------------------------------------------
+
+pieces=100000
+placement() { echo "{\"article\": \"tea\", \"pieces\": 1, \"card\": \"visa\", \"timeout_seconds\": $1}"; }
+place() { send "order/$1/place?wait_ms=$3" "$(placement $2)" place; }
+ends_as() { place $1 $2 10000 | jq -e ".now == \"$3\""; }
+
+# The order `patient` stays open through the whole upgrade.
+open_shop() {
+  await send stock/tea/fill "{\"pieces\": $pieces, \"cents_each\": 50}" fill
+  await place patient 3600 0
+}
+
+# Each order is a workflow with an ask. One is approved and charged. A timer cancels the other, and a message returns its goods.
+order_once() {
+  place paid-$1 3600 0 && place unpaid-$1 2 0 && responds 50 order/paid-$1/get_price && send order/paid-$1/approve '' approve
+}
+
+check_old_queries() {
+  await old actor find order by_phase unapproved | says patient
+  await old actor show order patient | says promises
+}
+
+# check_orders PROVIDER
+check_orders() {
+  await send order/patient/approve '' approve
+  await ends_as patient 3600 delivered
+  await prints 0 open_work
+  orders=$(wc -l <orders.acknowledged)
+  for i in $(seq $orders); do
+    ends_as paid-$i 3600 delivered
+    ends_as unpaid-$i 2 cancelled
+  done
+  responds $((pieces - orders - 1)) stock/tea/get_pieces
+  curl -sS $1/books | prints "$((orders + 1)) [50]" jq -r '"\(length) \([.[]] | unique)"'
+  for ctl in old new; do $ctl check; done
 }

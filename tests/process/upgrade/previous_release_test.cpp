@@ -1,4 +1,4 @@
-/// Follows "Upgrade to the next release" in the handbook, with the programs of release 0.10.0. CTest does not run this
+/// Follows "Upgrade to the next release" in the handbook, with the programs of release 0.11.0. CTest does not run this
 /// suite: from_previous.sh does. The shell functions are in operator.sh.
 #define CAF_SUITE previous_release
 
@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
 
 #include "kommander/detail/formats.hpp"
 #include "tests/process/kv/shell.hpp"
@@ -29,14 +30,22 @@ std::string new_program(const std::string& name) {
   return fs::path{server_path()}.replace_filename(name);
 }
 
+constexpr int previous_format = 3;
+
+/// Only a new format ends the option of rolling back.
+bool has_new_format() {
+  return kommander::format_max() > previous_format;
+}
+
 /// A cluster, and a shell for its operator.
 struct deployment : cluster {
   /// Without an application, the nodes are key-value servers.
-  explicit deployment(const std::string& application = "", std::size_t count = 3)
+  explicit deployment(const std::string& application = "", std::size_t count = 3, std::vector<std::string> more = {})
     : cluster{{.nodes = count,
                .election_min = std::chrono::seconds{1},
                .election_max = std::chrono::seconds{2},
                .cluster_id = "default",
+               .arguments = std::move(more),
                .serves_store = true,
                .serves_http = true,
                .application = application}} {}
@@ -129,20 +138,16 @@ struct deployment : cluster {
   }
 };
 
-constexpr int previous_format = 2;
-
-/// Only a new format ends the option of rolling back.
-bool has_new_format() {
-  return kommander::format_max() > previous_format;
+/// Until an operator finalizes the upgrade, the cluster keeps the previous format.
+void finalize(const deployment& nodes) {
+  nodes.run("await has_format " + std::to_string(previous_format));
+  if (has_new_format())
+    nodes.run("await reports upgrade_not_finalized");
+  nodes.run("await new upgrade finalize --yes; await has_format " + std::to_string(kommander::format_max()));
 }
 
-void await_format(const deployment& nodes, int format) {
-  nodes.run("await has_format " + std::to_string(format));
-}
-
-/// Restarts a node of a completely upgraded cluster, and tries the previous release on it in between.
+/// Restarts a node of a finalized cluster, and tries the previous release on it in between.
 void try_late_rollback(deployment& nodes, std::size_t node, const std::string& name) {
-  await_format(nodes, kommander::format_max());
   nodes.stop(node);
   if (has_new_format()) {
     nodes.check_rejected(node, old_program(name), "the log has format " + std::to_string(kommander::format_max()));
@@ -155,16 +160,33 @@ void try_late_rollback(deployment& nodes, std::size_t node, const std::string& n
   nodes.await_ready();
 }
 
-/// One step of a rolling restart. The node then leads, so that each release replicates to the other.
-void change_release(deployment& store, std::size_t node, bool upgrades) {
+/// One step of a rolling restart. The node then leads the `partitions`, so that each release replicates to the other.
+void change_release(deployment& nodes, std::size_t node, const std::string& path, const std::string& partitions) {
   auto name = cluster::name_of(node);
-  auto path = (upgrades ? new_program : old_program)("kommander-server");
-  store.run("await old member can-stop --wait " + name + "; await old member drain " + name);
-  store.stop(node);
-  CAF_CHECK(run_program(store.scratch(), store.line_of(node, path, "--check")).end == ending{});
-  store.launch(node, path);
-  store.await_ready();
-  store.run("for p in 0 1; do await new partition transfer $p " + name + "; done; await_progress old new");
+  nodes.run("await old member can-stop --wait " + name + "; await old member drain " + name);
+  nodes.stop(node);
+  CAF_CHECK(run_program(nodes.scratch(), nodes.line_of(node, path, "--check")).end == ending{});
+  nodes.launch(node, path);
+  nodes.await_ready();
+  nodes.run("for p in " + partitions + "; do await new partition transfer $p " + name + "; done");
+}
+
+/// Upgrades durable actors node by node, with one step back. `check` runs after each step. Each node takes over only half
+/// of the partitions, so that messages and transactions pass between the releases in both directions.
+void upgrade_actors(deployment& nodes, const std::string& name, const std::function<void()>& check) {
+  auto step = [&](std::size_t node, const std::string& path, const char* other) {
+    change_release(nodes, node, path, "0 1 3");
+    nodes.run(std::string{"for p in 2 4; do await old partition transfer $p "} + other + "; done");
+    check();
+  };
+  check();
+  step(0, new_program(name), "n3");
+  step(1, new_program(name), "n3");
+  step(0, old_program(name), "n2");
+  step(0, new_program(name), "n3");
+  step(2, new_program(name), "n1");
+  finalize(nodes);
+  check();
 }
 
 } // namespace
@@ -181,21 +203,23 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
   auto old_load = store.background("load old put_once old"), new_load = store.background("load new put_once new");
   store.run("await test -e locked; await_progress old new");
 
-  change_release(store, 0, true);
+  auto step = [&](std::size_t node, const std::string& path) {
+    change_release(store, node, path, "0 1");
+    store.run("await_progress old new");
+  };
+  const auto old_server = old_program("kommander-server"), new_server = new_program("kommander-server");
+  step(0, new_server);
   if (has_new_format())
     store.run("await reports upgrade_in_progress");
   store.run("new partition reseed n3 1 --yes"); // a snapshot from new to old
-  change_release(store, 1, true);
-  // Upgraded nodes already exchange all status fields, and the old one still reads their status.
-  store.run("await http '/v1/status?node=n2' | grep 'random_cluster_id\": *\"[0-9a-f]'");
-  store.run("node=2; await http '/v1/status?node=n2'; await reports 'runs release 0.10'");
+  step(1, new_server);
+  store.run("for node in 0 2; do await http '/v1/status?node=n2'; done");
   store.run("new backup create mixed; new backup check mixed; old backup check mixed");
-  change_release(store, 0, false);
-  await_format(store, previous_format);
+  step(0, old_server);
   store.run("new partition reseed n2 1 --yes"); // and from old to new
-  change_release(store, 0, true);
-  change_release(store, 2, true);
-  await_format(store, kommander::format_max());
+  step(0, new_server);
+  step(2, new_server);
+  finalize(store);
   store.run("new partition split 1; await_progress old new; touch stop; rm locked");
   for (auto* each : {&old_load, &new_load, &lock})
     store.await_success(*each);
@@ -205,18 +229,18 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
   auto resumed = store.background("watch new resumed.events --position $(head -n 1 old.events | jq -er .position)");
   store.run(
     "new list load --json >keys; for file in keys {old,new,resumed}.events; do await has_each_key_once $file; done");
-  store.run("check_store; check_old_backup_fails; new backup create second; new backup check second");
+  store.run("check_store; new backup create second; new backup check second");
 }
 
 CAF_TEST(a store keeps its keys and leases through a full stop and in a backup) {
   deployment store;
   store.launch_all(old_program("kommander-server"));
   store.run("fill_store; old check; old backup create backup; old put leased/short x --ttl 15s");
-  store.run("index_of_counted 7 1 >counted");
+  store.run("open_session");
   store.stop_all();
   store.launch_all(server_path());
-  await_format(store, kommander::format_max());
-  store.run("check_store; check_counted_session; await prints '' new list leased/");
+  finalize(store);
+  store.run("check_store; check_session; await prints '' new list leased/");
   store.launch(store.add_node(), old_program("kommander-server"));
   if (has_new_format())
     store.run("await grep format n4/output; new status --json | prints 3 jq '.members | length'");
@@ -230,54 +254,59 @@ CAF_TEST(a store keeps its keys and leases through a full stop and in a backup) 
   restored.run("check_store");
 }
 
-CAF_TEST(a bank finishes its open messages and timers and effects after a full stop and from a backup) {
-  deployment bank{old_program("stalled-bank")};
+CAF_TEST(a bank keeps each cent while it upgrades node by node under load) {
+  deployment bank{old_program("bank")};
   bank.launch_all(bank.program(0));
-  bank.run("send_orders; check_orders_are_open; old check; old backup create backup; check_orders_are_open");
-  bank.stop_all();
-  bank.launch_all(new_program("bank"));
-  bank.run("check_orders_are_done; new backup create second; new backup check second");
+  bank.run("open_accounts");
+  auto transfers = bank.background("exec '" + old_program("bank") + "' --load=" + bank.client_ports());
+  auto deposits = bank.background("load deposits deposit_once"), payments = bank.background("load payments pay_once");
+  upgrade_actors(bank, "bank", [&] {
+    bank.run("await_progress deposits payments; check_old_tool");
+    auto seen = transfers.output().size();
+    if (!eventually([&] { return contains(transfers.output().substr(seen), "00 transfers"); }))
+      CAF_FAIL(transfers.output() << bank.describe());
+  });
+  bank.run("touch stop");
+  bank.await_success(deposits);
+  bank.await_success(payments);
+  transfers.process.signal(SIGTERM);
+  bank.await_success(transfers);
+  CAF_CHECK(contains(transfers.output(), "after: 5000000 cents"));
   try_late_rollback(bank, 0, "bank");
+  bank.run("check_books; check_mails");
+}
+
+CAF_TEST(a bank finishes its open work after a crash of all nodes and from a backup) {
+  deployment bank{old_program("bank")};
+  bank.launch_all(bank.program(0));
+  bank.run("open_accounts");
+  auto transfers = bank.background("exec '" + old_program("bank") + "' --load=" + bank.client_ports());
+  bank.run("for i in 1 2 3; do await deposit_once $i; await pay_once $i; done");
+  bank.run("seq 3 | tee deposits.acknowledged >payments.acknowledged");
+  CAF_REQUIRE(transfers.comes_to_say("00 transfers"));
+  bank.run("old backup create backup");
+  for (auto node : bank.running()) // interrupts transactions at any step
+    bank.kill(node);
+  bank.launch_all(new_program("bank"));
+  transfers.process.signal(SIGTERM);
+  bank.await_success(transfers);
+  bank.run("check_books");
   bank.stop_all();
 
   deployment restored{new_program("bank"), 1};
   restored.restore(bank);
-  restored.run("new backup resume --yes; check_orders_are_done");
+  restored.run("cp '" + bank.scratch().path() + "'/*.acknowledged .; new backup resume --yes; check_books");
 }
 
-CAF_TEST(a bank keeps each cent of its old clients through an abandoned upgrade and a complete one) {
-  deployment bank{old_program("bank")};
-  bank.launch_all(bank.program(0));
-  auto transfers = bank.background("exec '" + old_program("bank") + "' --load=" + bank.client_ports());
-  auto deposits = bank.background("load saver deposit_once");
-  auto await_progress = [&] {
-    bank.run("await_progress saver");
-    auto seen = transfers.output().size();
-    if (!eventually([&] { return contains(transfers.output().substr(seen), "00 transfers"); }))
-      CAF_FAIL(transfers.output() << bank.describe());
-  };
-  await_progress();
-
-  for (std::size_t node : {0u, 1u}) {
-    bank.stop(node);
-    bank.launch(node, new_program("bank"));
-    bank.await_ready();
-  }
-  bank.run("for p in 0 1; do await new partition transfer $p n1; done");
-  bank.run("await reports 'Unfinished upgrade'; fails new health | says upgrade_in_progress");
-  bank.stop_all();
-  bank.launch_all(old_program("bank"));
-  await_progress();
-
-  for (auto node : bank.running()) // interrupts messages at any step of their delivery
-    bank.kill(node);
-  bank.launch_all(new_program("bank"));
-  await_progress();
-
-  bank.run("touch stop");
-  bank.await_success(deposits);
-  transfers.process.signal(SIGTERM);
-  bank.await_success(transfers);
-  CAF_CHECK(contains(transfers.output(), "after: 5000000 cents"));
-  bank.run("check_books");
+CAF_TEST(a shop finishes each workflow once while it upgrades node by node under load) {
+  auto provider_address = own_address() + ":" + std::to_string(next_port());
+  deployment shop{old_program("shop"), 3, {"--payments=" + provider_address}};
+  auto provider = shop.background("exec '" + old_program("shop") + "' --serve-payments --payments=" + provider_address);
+  shop.launch_all(shop.program(0));
+  shop.run("open_shop");
+  auto orders = shop.background("load orders order_once");
+  upgrade_actors(shop, "shop", [&] { shop.run("await_progress orders; check_old_queries"); });
+  shop.run("touch stop");
+  shop.await_success(orders);
+  shop.run("check_orders " + provider_address);
 }
