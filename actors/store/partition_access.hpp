@@ -65,7 +65,7 @@ struct deadline_page {
   std::optional<deadline_cursor> next; ///< Unset at the end of the queue.
 };
 
-/// The dynamic type of the rows that `row_store::read` passes to its reader.
+/// The dynamic type of the rows that `row_store::read` passes to its reader, and that `partition_rows::of` returns.
 class deadline_reader : public key_rows {
 public:
   /// Returns a bounded number of rows in `keys` with a deadline before `end`. Even an empty page may have a successor.

@@ -668,7 +668,8 @@ struct actor_result {
 /// One page of the actors that match a condition, each with the result of a read.
 template <class Value>
 struct result_page {
-  /// In the order of the index. It omits the actors that no longer matched at their read, so it can be short or empty.
+  /// In the order of the index. It omits the actors that no longer matched at their read, and ends once the results have
+  /// 8 MiB, so it can be short or empty.
   std::vector<actor_result<Value>> actors;
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
@@ -712,7 +713,8 @@ private:
 inline constexpr std::size_t inspection_page_max = 1000;
 
 /// Lists the actors of a type that have state, sorted bytewise by name. An actor that exists throughout the listing
-/// appears exactly once. Fails with `invalid_argument` if no leader knows the type.
+/// appears exactly once. Fails with `invalid_argument` if no leader knows the type, and with `lock_conflict` if a stalled
+/// transaction may have created an actor of the page.
 struct list_actors {
   std::string type;        ///< The actor type's name in `KOMMANDER_FIELDS`.
   std::string after = {};  ///< The previous page's `next`, or any name. Empty starts at the first actor.
@@ -780,13 +782,13 @@ struct actor_details {
   std::uint64_t timers = 0;      ///< Pending timers. Counting stops at `inspection_page_max` or after 8 MiB.
   std::uint64_t version = 0;     ///< Changes with the state, in no order; 0 without one. For `repair_actor::version`.
   std::optional<std::string> suspension = {}; ///< The reason, if the actor or its whole type is suspended.
-  std::string state_error = {};               ///< Why the state is unreadable, as when a newer release wrote it.
+  std::string state_error = {};               ///< Why the state is unreadable, or may be outdated because of a lock.
   std::uint64_t history_max = 0;              ///< The size given to `keep_history`; 0 if the type keeps no history.
   std::vector<actor_section> sections = {};   ///< The requested sections, including empty ones.
   std::chrono::milliseconds changed_at{0};    ///< See `actor_summary::changed_at`.
 };
 
-/// Returns the states of several actors without running a handler, with one request for each partition.
+/// Returns the states of several actors without running a handler, with two requests for each partition.
 struct show_states {
   std::string type;               ///< The actor type's name in `KOMMANDER_FIELDS`.
   std::vector<std::string> names; ///< Up to `inspection_page_max`.
@@ -941,8 +943,8 @@ struct repair_result {
   std::string next = {}; ///< With `has_more`, these two continue if you pass it as `repair_actor::after`.
 };
 
-/// Returns cluster-wide counts. Costs one request per partition, regardless of the number of actors. Actors that are
-/// moving in a split or merge may be counted twice.
+/// Returns cluster-wide counts. Costs one request per partition, regardless of the number of actors, and more while
+/// it waits for locks. Actors that are moving in a split or merge may be counted twice.
 struct count_actors {};
 
 /// An ask without an outcome, or a pending promise.
@@ -1252,8 +1254,9 @@ public:
     return {{}, nullptr};
   }
 
-  /// Returns the query that sends `read` to up to `inspection_page_max` actors, with one request for each partition. Its
-  /// results are in the order of `names`. Each read is linearizable, but together they are not a snapshot.
+  /// Returns the query that sends `read` to up to `inspection_page_max` actors, in rounds of up to 128. Its
+  /// results are in the order of `names`. Each read is linearizable, but together they are not a snapshot. Fails with
+  /// `payload_too_large` as soon as the results exceed 64 MiB.
   template <class T, class Read, class Value = detail::query_value<T, Read>>
   durable_query<std::vector<actor_result<Value>>> read_all(std::vector<std::string> names, const Read& read) const {
     detail::query_plan plan{.type = detail::name_of<T>(), .names = std::move(names)};
