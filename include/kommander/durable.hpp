@@ -668,8 +668,7 @@ struct actor_result {
 /// One page of the actors that match a condition, each with the result of a read.
 template <class Value>
 struct result_page {
-  /// In the order of the index. It omits the actors that no longer matched at their read, and ends once the results have
-  /// 8 MiB, so it can be short or empty.
+  /// In the order of the index. It ends at 8 MiB, and omits the actors that no longer match, so it can be short or empty.
   std::vector<actor_result<Value>> actors;
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
@@ -713,8 +712,7 @@ private:
 inline constexpr std::size_t inspection_page_max = 1000;
 
 /// Lists the actors of a type that have state, sorted bytewise by name. An actor that exists throughout the listing
-/// appears exactly once. Fails with `invalid_argument` if no leader knows the type, and with `lock_conflict` if a stalled
-/// transaction may have created an actor of the page.
+/// appears exactly once. Fails with `invalid_argument` for an unknown type, and `lock_conflict` if a stalled lock may hide one.
 struct list_actors {
   std::string type;        ///< The actor type's name in `KOMMANDER_FIELDS`.
   std::string after = {};  ///< The previous page's `next`, or any name. Empty starts at the first actor.
@@ -1254,9 +1252,8 @@ public:
     return {{}, nullptr};
   }
 
-  /// Returns the query that sends `read` to up to `inspection_page_max` actors, in rounds of up to 128. Its
-  /// results are in the order of `names`. Each read is linearizable, but together they are not a snapshot. Fails with
-  /// `payload_too_large` as soon as the results exceed 64 MiB.
+  /// Returns the query that sends `read` to up to `inspection_page_max` actors. Its results are in the order of `names`, and
+  /// above 64 MiB it fails with `payload_too_large`. Each read is linearizable, but together they are not a snapshot.
   template <class T, class Read, class Value = detail::query_value<T, Read>>
   durable_query<std::vector<actor_result<Value>>> read_all(std::vector<std::string> names, const Read& read) const {
     detail::query_plan plan{.type = detail::name_of<T>(), .names = std::move(names)};

@@ -218,8 +218,8 @@ struct import_state {
 };
 
 /// Response to `import_state` and `import_range`.
-/// `ok` means that the chunk is stored and, after the last one, that the new state is live and durable. Otherwise, or
-/// on an `error`, the import is aborted and the state machine keeps its old state.
+/// `ok` means that the chunk is stored and, after the last one, that the new state is live and durable. Otherwise, or on an
+/// `error`, the state machine must keep its old state. After an exception, the replica halts until an import succeeds.
 struct import_result {
   bool ok = false;               ///< True if the chunk was accepted.
   std::string reason;            ///< Human-readable error message.

@@ -108,8 +108,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   outputs_ = {};
   needs_ = {};
   traced_outputs_ = 0;
-  new_promise_ = 0;
-  early_response_.reset();
+  new_promise_ = {};
   is_read_ = handler->is_read;
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
@@ -165,7 +164,7 @@ actor_response handler_invoker::invoke_handler(const detail::durable_type& type,
     throw_if_error(check_size("the response", result.size(), durable_message_bytes_max));
     if (!handler.is_read)
       set_state(is_destroyed_ ? std::nullopt : std::optional{object_->save()});
-    if (handler.returns_promise || new_promise_ != 0)
+    if (handler.returns_promise || new_promise_.number != 0)
       return respond_with_promise(handler, result);
     return {status::success, std::move(result)};
   } catch (const not_yet&) {

@@ -170,6 +170,11 @@ private:
   /// Maximum number of rows that `destroy` or `clear` removes in the handler's own run.
   static constexpr std::size_t inline_erase_rows_max = 16;
 
+  struct made_promise {
+    std::uint64_t number = 0;                    ///< 0 if the handler has made none.
+    std::optional<actor_response> response = {}; ///< Set if it has also settled that promise.
+  };
+
   [[nodiscard]] const durable_id& self() const noexcept override {
     return rows_.actor();
   }
@@ -250,8 +255,7 @@ private:
   const backlog* admission_ = nullptr;
   std::optional<std::string> congestion_;
   post_commit_actions staged_post_commit_;
-  std::uint64_t new_promise_ = 0;
-  std::optional<actor_response> early_response_; ///< Set if the handler has settled its own promise.
+  made_promise new_promise_;
   bool is_read_ = false;
   bool is_destroyed_ = false;
   bool has_thrown_ = false;

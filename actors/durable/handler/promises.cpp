@@ -29,13 +29,13 @@ void handler_invoker::require_write(const char* action) const {
 std::uint64_t handler_invoker::make_promise() {
   require_write("make a promise");
   require_capacity(0);
-  if (new_promise_ != 0)
+  if (new_promise_.number != 0)
     throw std::logic_error{"a request has one response, but make_promise was called twice; keep the first promise"};
-  new_promise_ = context_.now().time; // unlike a counter, it also rises across the removal of the record
+  new_promise_.number = context_.now().time; // unlike a counter, it also rises across the removal of the record
   record_.has_made_promise = true;
   auto& pending = record_.promises;
-  pending.insert(std::ranges::upper_bound(pending, new_promise_), new_promise_);
-  return new_promise_;
+  pending.insert(std::ranges::upper_bound(pending, new_promise_.number), new_promise_.number);
+  return new_promise_.number;
 }
 
 bool handler_invoker::is_pending(std::uint64_t promise) const {
@@ -49,8 +49,8 @@ void handler_invoker::settle_promise(std::uint64_t promise, status code, bytes r
   if (code != status::success)
     result = bytes{truncate_reason(std::string{result.view()})};
   throw_if_error(check_size("the value of a promise", result.size(), durable_message_bytes_max));
-  if (promise == new_promise_) {
-    early_response_ = actor_response{code, std::move(result)};
+  if (promise == new_promise_.number) {
+    new_promise_.response = actor_response{code, std::move(result)};
   } else {
     auto content = load_promise(promise);
     require_capacity(content.message.payload.size() + result.size());
@@ -83,9 +83,9 @@ actor_response handler_invoker::respond_with_promise(const detail::durable_handl
     throw std::logic_error{"it made a promise, but did not return it; make the promise in the handler of the request, "
                            "and change that one's return type to the promise"};
   auto number = decode<std::uint64_t>(returned).value();
-  if (early_response_ && (number == 0 || number == new_promise_))
-    return *early_response_;
-  if (number == 0 || number != new_promise_)
+  if (new_promise_.response && (number == 0 || number == new_promise_.number))
+    return *new_promise_.response;
+  if (number == 0 || number != new_promise_.number)
     throw std::logic_error{"a promise belongs to one request, so the handler must return the one that make_promise has "
                            "just given it; to wait for an earlier request, use a read that throws not_yet"};
   if (!is_pending(number))
