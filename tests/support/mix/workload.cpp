@@ -62,8 +62,9 @@ struct workload::records {
     auto is_expected = is_result
                          ? is_expected_rejection(error.message)
                          : error.code == status::broken_promise || (!is_calm && error.code != status::handler_failed);
+    auto& list = error.code == status::accepted ? ended_waits : errors;
     if (!is_expected)
-      errors.push_back(fmt::format("the request {} has failed with {}: {}", id, to_string(error.code), error.message));
+      list.push_back(fmt::format("the request {} has failed with {}: {}", id, to_string(error.code), error.message));
   }
 
   void note(std::uint32_t actor, const view& seen) {
@@ -78,6 +79,7 @@ struct workload::records {
   std::vector<read_call> reads;
   std::map<std::uint32_t, std::uint64_t> versions; ///< The latest that a response has shown.
   complaints errors;
+  complaints ended_waits; ///< For workflows. Without faults, only a dead letter explains that.
 };
 
 workload::workload(stage& cluster, cast actors, bool is_calm)
@@ -210,6 +212,8 @@ complaints workload::check_history() {
   history_.reads = records_->reads;
   auto found = find_violations(history_);
   found.insert(found.end(), records_->errors.begin(), records_->errors.end());
+  if (history_.retried.empty())
+    found.append_range(records_->ended_waits);
   return found;
 }
 
