@@ -1,7 +1,7 @@
 // The host: the worker on a partition's leader. `processor` makes the decisions, and its blocking work runs on a pool.
 #include <atomic>
 
-#include "actors/caf/caf_generation.hpp"
+#include "actors/caf/run_after.hpp"
 #include "actors/common/entropy.hpp"
 #include "actors/common/node_local.hpp"
 #include "actors/durable/cluster_metadata.hpp"
@@ -276,18 +276,9 @@ private:
     // The delays stay outside the pool, where a job would keep the store of a crashed node open.
     auto delays = timing->next(kind);
     auto report = [this, delays, on_done = std::move(on_done)] {
-      run_after(delays.after, [this, on_done] { complete(on_done); });
+      cafx::run_after(*this, delays.after, [this, on_done] { complete(on_done); });
     };
-    run_after(delays.before, [=, this, work = std::move(work)] { run_on_pool(kind, type, work, report); });
-  }
-
-  /// Uses the timeout of a request that is never sent, so `action` ends with this actor.
-  void run_after(millis delay, std::function<void()> action) {
-    if (delay == millis{0})
-      return action();
-    cafx::await_response(
-      *this, new_request_id(caf::message_priority::normal),
-      [action = std::move(action)](cafx::message_content*, const caf::error&) { action(); }, delay);
+    cafx::run_after(*this, delays.before, [=, this, work = std::move(work)] { run_on_pool(kind, type, work, report); });
   }
 
   /// The pool takes its keys in turn, so accepted work does not queue behind requests, nor one partition behind another.
