@@ -73,11 +73,11 @@ CAF_TEST(the bank finds a cache that survives a discard) {
 }
 
 CAF_TEST(the bank finds a local message that survives a discard) {
-  CAF_CHECK_NOT_EQUAL(first_complaint("late-local-message-runs"), "");
+  CAF_CHECK_NOT_EQUAL(first_complaint("local-inputs-kept-after-discard"), "");
 }
 
 CAF_TEST(a test finds a local message that runs after its own push) {
-  check_found_by("late-local-message-runs", "durable_local_delivery",
+  check_found_by("push-overtakes-local-message", "durable_local_delivery",
                  "a local message that its own push has overtaken is handled once");
 }
 

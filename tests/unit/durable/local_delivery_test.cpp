@@ -184,8 +184,12 @@ CAF_TEST(a local message that its own push has overtaken is handled once) {
   run(send_notes(quin, ray, {"open"}));
   auto open_push = std::exchange(open.calls, {}).at(0);
   held_type = "probe";
-  auto transaction =
-    give(batch_of(quin, script_of([&](probe&, context& here) { here.transact<probe>(ray.name, note{"enlisted"}); })));
+  auto withdraw = script_of([&](probe& self, context& here) {
+    if (!self.notes.empty())
+      throw rejection{"the fee has come first"};
+    here.transact<probe>(ray.name, note{"enlisted"});
+  });
+  auto transaction = give(batch_of(quin, withdraw));
   give(send_notes(pia, quin, {"fee"}));
   auto slow_handler = held.at(0), sender = held.at(1);
   held.clear();
@@ -197,8 +201,8 @@ CAF_TEST(a local message that its own push has overtaken is handled once) {
   pass_time(1ms);
   route(open_push);
   drain_channels();
-  CAF_CHECK(status_of(transaction) == status::success);
-  CAF_CHECK_EQUAL(notes(quin) + ", " + notes(ray), "fee, open enlisted");
+  CAF_CHECK(status_of(transaction) == status::rejected);
+  CAF_CHECK_EQUAL(notes(quin) + ", " + notes(ray), "fee, open");
 }
 
 CAF_TEST(local messages do not keep a transaction from starting) {
