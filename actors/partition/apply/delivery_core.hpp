@@ -182,6 +182,11 @@ public:
     return handled_index_ >= restore_until_;
   }
 
+  /// True if the state machine had a state at the start, or has imported a snapshot since.
+  [[nodiscard]] bool has_stored_state() const noexcept {
+    return skip_until_ != log_index{};
+  }
+
   [[nodiscard]] bool is_outstanding() const noexcept {
     return outstanding_index_ != handled_index_;
   }

@@ -66,6 +66,10 @@ private:
       return {{status::restore_in_progress, replica_.name() + " is being reseeded on this node; ask another node"}};
     if (machine_.halted())
       return machine_.halt_error();
+    // The log may begin with a backup, of which an interrupted import has left a part. Other policies wait for the log.
+    if (policy == read_policy::local && machine_.handles.full && !machine_.restored()
+        && !machine_.delivery.has_stored_state())
+      return {{status::restore_in_progress, replica_.name() + " has not loaded its state yet; retry the read"}};
     if (policy > read_policy::local)
       return {{status::invalid_argument, "the read policy is unknown; it must be leader, follower or local"}};
     return std::nullopt;

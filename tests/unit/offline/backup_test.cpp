@@ -13,6 +13,7 @@
 #include <fstream>
 #include <future>
 #include <random>
+#include <set>
 #include <thread>
 
 #include <nlohmann/json.hpp>
@@ -35,6 +36,9 @@ constexpr partition_id first{1}, second{2};
 
 /// False while state machines wait before they load their data.
 std::atomic<bool> may_load{true};
+
+/// False while state machines wait in the last part of an import.
+std::atomic<bool> may_import{true};
 
 /// Appends each payload to the text of its type, so that an entry that is applied twice shows.
 struct journal : test::map_rules {
@@ -69,7 +73,12 @@ public:
     if (keeps_data)
       options.directory = directory + "/data";
     options.save_every = 20;
-    auto started = spawn_raft(system_, settings, machine_handle{test::spawn_map<journal>(system_, options), version});
+    auto make = [opened = std::set<partition_id>{}](partition_id id) mutable {
+      if (!opened.insert(id).second)
+        may_import.wait(false);
+      return std::make_unique<journal>();
+    };
+    auto started = spawn_raft(system_, settings, machine_handle{test::spawn_map(system_, make, options), version});
     if (!started)
       CAF_FAIL(started.error().message);
     node = *std::move(started);
@@ -372,10 +381,19 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
              return x.role == raft_role::leader && x.commit == x.last;
            });
   }));
+  // Until the import ends, a state machine has nothing, or the half that an interrupted import has left behind.
+  auto local_read = [&] { return call(one.node, read_barrier{first, read_policy::local}); };
+  CAF_CHECK(!local_read());
+  may_import = false;
   may_load = true;
   may_load.notify_all();
+  for (auto i = 0; i < 20; ++i, std::this_thread::sleep_for(10ms))
+    CAF_CHECK(!local_read());
+  may_import = true;
+  may_import.notify_all();
   CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
   auto text = one.read(first, "text");
+  CAF_CHECK(local_read().ok());
   auto last = last_number(text);
   CAF_MESSAGE(before << " to " << after << " at the backup, restored " << last);
   CAF_CHECK(last >= before);
