@@ -151,6 +151,30 @@ std::string config_line::path() const {
   return (std::filesystem::path{file}.parent_path() / value).string();
 }
 
+failure_or<done> check_path(std::string_view path) {
+  if (path.starts_with('~') || path.contains('$'))
+    return invalid_argument("is \"" + std::string{path}
+                            + "\", but only a shell expands ~ and variables: write the full path. If a directory of "
+                              "this very name has your data already, rename it first");
+  return done{};
+}
+
+failure_or<done> config_line::check(bool is_path) const {
+  auto has_any = [this](std::initializer_list<std::string_view> parts) {
+    return !is_quoted && std::ranges::any_of(parts, [this](std::string_view each) { return value.contains(each); });
+  };
+  constexpr auto* or_quote = ", or put the value in straight quotes if it is meant so";
+  if (has_any({" ;", "\t;", " //", "\t//"}) || (!is_quoted && value.ends_with(';')))
+    return rejection(std::string{"has ; or // in its value: begin a comment with #"} + or_quote);
+  if (has_any({"\u2018", "\u2019", "\u201c", "\u201d", "\u201e"}))
+    return rejection(std::string{"has typographic quotes: remove them"} + or_quote);
+  if (has_any({"\u00a0", "\u202f", "\u200b", "\ufeff"}))
+    return rejection(std::string{"has a no-break or zero-width space: retype the line"} + or_quote);
+  if (auto valid = is_path ? check_path(value) : done{}; !valid)
+    return rejection(valid.error().message);
+  return done{};
+}
+
 failure config_line::rejection(const std::string& reason) const {
   return invalid_argument(file + ":" + std::to_string(number) + ": " + (name.empty() ? "the line" : name) + " "
                           + reason);

@@ -26,7 +26,7 @@ constexpr std::size_t varint_bytes_max = 10;
 } // namespace
 
 std::uint8_t format_max() noexcept {
-  return 3;
+  return 4;
 }
 
 // -- byte_writer --------------------------------------------------------------------------------------------------

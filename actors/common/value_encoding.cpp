@@ -1,5 +1,6 @@
 #include "kommander/detail/value_encoding.hpp"
 
+#include <atomic>
 #include <bit>
 #include <stdexcept>
 
@@ -195,6 +196,22 @@ void value_reader::fail(status code, const std::string& what, const char* meanin
   error_ = {code, "cannot decode " + name + " at byte " + std::to_string(size_ - rest_.size()) + ": " + what + "; "
                     + meaning};
   rest_ = {};
+}
+
+static constinit std::atomic<const encoded_struct*> encoded_structs = nullptr;
+
+encoded_struct::encoded_struct(const std::type_info& type, const char* stored_name, const char* field_names,
+                               const char* renamed) noexcept
+  : identity{type},
+    name{stored_name},
+    fields{field_names},
+    renames{renamed},
+    next{encoded_structs} {
+  encoded_structs = this; // the loader runs one initializer at a time
+}
+
+const encoded_struct* encoded_struct::first() noexcept {
+  return encoded_structs;
 }
 
 } // namespace kommander::detail

@@ -48,6 +48,7 @@ struct security_config {
   std::vector<std::string> pinned_certificates;
   bool allow_insecure_certificate_validation = false;
   std::string private_key_password, private_key_password_file;
+  std::vector<std::string> local_users;
 };
 
 // `raft_config` inherits these structs and each component takes its own slice, so every default is defined only once.
@@ -304,7 +305,7 @@ raft_id derive_node_id(const std::string& node_name);
 
 // -- configuration files and units: include/reference/settings.md ------------------------------------------
 
-/// Parses a duration like "250ms", "1.5s", "2min", "2m", "1h" or "7d". A bare number means milliseconds. Accepts whole
+/// Parses a duration like "250ms", "1.5s", "2min", "2m", "1h" or "7d". Only 0 needs no unit. Accepts whole
 /// milliseconds from 0 to 100 years. The error quotes the input and gives examples.
 failure_or<std::chrono::milliseconds> parse_duration(std::string_view text);
 
@@ -324,6 +325,11 @@ struct config_line {
   std::string value;      ///< The value, without quotes or comment. Never empty.
   std::string file;       ///< Path of the file.
   std::size_t number = 0; ///< Line number, starting at 1.
+  bool is_quoted = false; ///< True if the value was in quotes.
+
+  /// Fails if the value looks like a mistake: a comment in another syntax, typographic quotes or a no-break space. With
+  /// `is_path`, also like `check_path`.
+  [[nodiscard]] failure_or<done> check(bool is_path) const;
 
   /// Returns the value as a path, resolved relative to the file's directory.
   [[nodiscard]] std::string path() const;
@@ -331,6 +337,9 @@ struct config_line {
   /// Returns the error "FILE:NUMBER: NAME `reason`".
   [[nodiscard]] failure rejection(const std::string& reason) const;
 };
+
+/// Fails if a path has a `~` or a variable, which only a shell would expand. The message is meant to follow an option's name.
+failure_or<done> check_path(std::string_view path);
 
 /// Reads a configuration file of up to 1 MiB. Fails on a missing value, a section header or a duplicate name, and
 /// reports the file and line. The caller validates the names and values.

@@ -262,8 +262,8 @@ public:
     if (!pending())
       return;
     result.ignore();
-    if (result.is_rejected())
-      reject(result.reason());
+    if (result.is_rejected()) // the code keeps the text of an exception from callers without the grant `inspect`
+      reject(result.is_bug() ? "handler_failed: " + result.reason() : result.reason());
     else if (result.is_unknown())
       abandon("the outcome of " + std::string{detail::name_of<Message>()} + " is unknown: " + result.reason());
     else if constexpr (std::is_void_v<T>)
@@ -290,8 +290,8 @@ private:
 };
 
 /// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
-/// Keys are scoped to one actor. Reusing a key with a different message fails with `key_conflict`. For an effect, it is
-/// the id by which the external service deduplicates.
+/// Keys are scoped to one actor. Reusing a key with a different message or credential fails with `key_conflict`. For an
+/// effect, it is the id by which the external service deduplicates.
 struct idempotency_key {
   std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
 };
@@ -432,8 +432,8 @@ public:
   /// commit. It ends in one `outcome_of<Effect, Value>`. Throws if this node has no such handler, or if that returns a
   /// value and this actor does not handle the outcome.
   ///
-  /// `key`, such as an order number, replaces the random `effect_info::id`. It stays the same if a handler runs again after
-  /// a restore. Only the service deduplicates by it: each `emit` is a call of its own.
+  /// `key`, such as an order number, replaces the `effect_info::id`. It stays the same however a handler runs again after a
+  /// restore. Only the service deduplicates by it: each `emit` is a call of its own.
   template <class Effect>
   void emit(const Effect& effect, const std::optional<idempotency_key>& key = {}) {
     emit_effect(std::nullopt, effect, key);

@@ -18,7 +18,7 @@
 #include "kommander/types.hpp"
 
 /// Makes a struct encodable. Place it after the struct, in the same namespace, and list every member; omitting one is a
-/// compiler error. Fields are encoded in the listed order, so append new ones; `check_value_schema` verifies that.
+/// compiler error. Fields are encoded in the listed order, so append new ones; a node does not start if one has moved.
 /// The struct must be default-constructible and have at most 64 members, all public.
 #define KOMMANDER_FIELDS(type, ...) KOMMANDER_FIELDS_AS(type, #type, __VA_ARGS__)
 
@@ -27,6 +27,9 @@
 #define KOMMANDER_FIELDS_AS(type, stored_name, ...)                                                                    \
   [[maybe_unused]] constexpr const char* kommander_type_name(::kommander::detail::fields_of<type>) noexcept {          \
     return "" stored_name;                                                                                             \
+  }                                                                                                                    \
+  [[maybe_unused]] constexpr const char* kommander_field_names(::kommander::detail::fields_of<type>) noexcept {        \
+    return #__VA_ARGS__;                                                                                               \
   }                                                                                                                    \
   [[maybe_unused]] inline void kommander_fields_must_name_each_member([[maybe_unused]] const type& kommander_self) {   \
     __VA_OPT__([[maybe_unused]] const auto& [KOMMANDER_EACH(KOMMANDER_BIND_FIELD, __VA_ARGS__)] = kommander_self;)     \

@@ -92,6 +92,9 @@ struct http_route {
   bool checks_actors = false;
   /// Whether the permission `backup` is enough, whatever `permission` says. Such a route is audited only with `is_audited`.
   bool allows_backup = false;
+  /// Set this if `openapi` lists each header that the handler honours. A change with an unlisted `Idempotency-Key` or
+  /// precondition, such as `If-Match`, then gets 400. The library's own routes set it.
+  bool lists_headers = false;
 };
 
 } // namespace kommander

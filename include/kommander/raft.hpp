@@ -192,6 +192,13 @@ public:
   /// partition 0 and the log's HTTP routes. Worker requests arrive with just `read`, so check `sender.permission`.
   bool is_exclusive = false;
 
+  /// With `is_exclusive`: the check also sees the requests of a named administrator, and may rewrite them. One that it
+  /// denies passes unchanged.
+  bool rewrites_administrators = false;
+
+  /// Optional. Removes from the result of a worker request what a caller without the grant `inspect` must not see.
+  void (*redact)(const worker_request& request, worker_result& result) = nullptr;
+
   /// Selects worker requests that wait for an event and have a small response. The client port reserves no memory while they wait.
   bool (*is_long_poll)(const worker_request& request) noexcept = nullptr;
 };
@@ -265,7 +272,9 @@ struct client_security {
   security_config security = {};      ///< On a client: the client secret, or the CAs that sign the nodes.
   std::string cluster_id = "default"; ///< Cluster name; must match the nodes' setting.
   kommander::raft_id node = {};       ///< On a port: its node's id. On a client: the expected node, or 0 for any.
-  std::string token = {};         ///< The client's token. If empty, it is identified by its certificate or is unlisted.
+  /// The client's token. If empty, it is identified by its certificate or is unlisted. A token leaves this machine only
+  /// over TLS, unless `require_tls` is false.
+  std::string token = {};
   key_confinement confine = {};   ///< On a port: authorizes the requests of prefix-limited credentials.
   worker_audit audit_worker = {}; ///< On a port: describes worker requests for the audit log.
 };

@@ -13,7 +13,7 @@ namespace kommander {
 inline constexpr std::uint8_t format_min = 1;
 
 /// Newest format of the previous minor release. A node that cannot read it is too old to connect.
-inline constexpr std::uint8_t peer_format_min = 2;
+inline constexpr std::uint8_t peer_format_min = 3;
 
 /// Returns the newest format that this release reads and writes. A function, because tests build the next release.
 std::uint8_t format_max() noexcept;

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <typeinfo>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -77,6 +78,33 @@ concept has_fields = requires {
 template <class T>
 const char* kommander_renames(fields_of<T>) noexcept {
   return "";
+}
+
+/// A struct that the program encodes or decodes. All are listed before `main`, so that a starting node can compare their
+/// fields with those of earlier releases.
+struct encoded_struct {
+  encoded_struct(const std::type_info& type, const char* stored_name, const char* field_names,
+                 const char* renamed) noexcept;
+
+  /// Returns the head of the list.
+  static const encoded_struct* first() noexcept;
+
+  const std::type_info& identity;
+  const char* name;
+  const char* fields;  ///< The arguments of `KOMMANDER_FIELDS`.
+  const char* renames; ///< The arguments of `KOMMANDER_RENAMED`.
+  const encoded_struct* next;
+};
+
+template <class T>
+inline const encoded_struct encoded_struct_of{typeid(T), kommander_type_name(fields_of<T>{}),
+                                              kommander_field_names(fields_of<T>{}), kommander_renames(fields_of<T>{})};
+
+/// Does nothing at run time. Its instantiation puts `T` on the list.
+template <class T>
+void list_encoded_struct() noexcept {
+  if constexpr (requires { kommander_field_names(fields_of<T>{}); })
+    static_cast<void>(&encoded_struct_of<T>);
 }
 
 template <class T, template <class...> class Template>
@@ -276,6 +304,7 @@ void put_value(value_writer& out, const T& value) {
   if constexpr (!has_encoding<T>) {
     static_cast<void>(check_encoding<T>{});
   } else if constexpr (has_fields<T>) {
+    detail::list_encoded_struct<T>();
     out.begin_struct(kommander_type_name(fields_of<T>{}), detail::count_fields(value));
     auto put_field = [&out](const char*, const auto& field) { detail::put_value(out, field); };
     kommander_fields(fields_of<T>{}, value, put_field);
@@ -460,6 +489,7 @@ void get_value(value_reader& in, T& value) {
   if constexpr (!has_encoding<T>) {
     static_cast<void>(check_encoding<T>{});
   } else if constexpr (has_fields<T>) {
+    detail::list_encoded_struct<T>();
     detail::get_struct(in, value);
   } else if constexpr (std::is_same_v<T, double>) {
     value = std::bit_cast<double>(in.get_fixed());
