@@ -219,6 +219,9 @@ struct caller {
   std::vector<std::string> actors = {};
   bool inspects = false; ///< Whether the credential has the grant `inspect`.
   bool backs_up = false; ///< Whether it has the permission `backup`. `permission` is then `monitor`.
+  /// Stored beside the caller's idempotency keys, so that no other credential gets their results. It is 0 without
+  /// authentication, and until an upgrade from 0.11 is finalized.
+  std::uint64_t key_owner = 0;
 
   /// True if the caller may copy all states and logs, and pause automatic splits meanwhile.
   [[nodiscard]] bool may_back_up() const noexcept {
