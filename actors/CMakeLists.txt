@@ -2,7 +2,7 @@
 # so that their tests and the simulator need nothing else.
 kommander_module(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
-        common/encoding.cpp common/text_encoding.cpp
+        common/encoding.cpp common/text_encoding.cpp common/text_input.cpp
         common/entry_line.cpp common/hash.cpp common/node_clock.cpp common/node_name_cache.cpp
         common/log.cpp common/overload.cpp common/partition_map.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)

@@ -53,7 +53,7 @@ kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp
                   ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
                   ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
                   ctl/actors.cpp ctl/actor_lists.cpp ctl/index_check.cpp
-                  ctl/risks.cpp ctl/sqlite.cpp ctl/export.cpp ctl/send_job.cpp ctl/send_all.cpp COLD
+                  ctl/risks.cpp ctl/sqlite.cpp ctl/export.cpp ctl/send_job.cpp ctl/send_list.cpp ctl/send_all.cpp COLD
                   LINK kommander::kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog
                        SQLite3::SQLite3)
 

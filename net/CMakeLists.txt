@@ -1,7 +1,7 @@
-# The transports, and their connection security. `security` depends on neither CAF nor sockets.
+# The transports, and their connection security. `security` does not depend on CAF, and moves no bytes over sockets.
 kommander_module(security USES common LINK OpenSSL::SSL
   CORES log.cpp security/certificate.cpp security/credentials.cpp security/factory.cpp security/greeting.cpp security/keys.cpp
-        security/nested_layer.cpp security/openssl.cpp security/ownership.cpp security/records.cpp security/secret_layer.cpp
+        security/local_users.cpp security/nested_layer.cpp security/openssl.cpp security/ownership.cpp security/records.cpp security/secret_layer.cpp
         security/secrets.cpp security/tls_layer.cpp security/tls_context.cpp security/tls_factory.cpp
         security/tls_verifier.cpp)
 kommander_module(net USES security

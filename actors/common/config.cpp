@@ -107,6 +107,8 @@ constexpr setting_info limits[] = {
 constexpr setting_info security[] = {
   {MEMBER(security.mode), {0, 0, auth_modes}, "How nodes and clients authenticate."},
   {MEMBER(security.allow_unauthenticated_cluster), any, "Allow other machines to connect without authentication."},
+  {MEMBER(security.local_users), any,
+   "Users of this machine that may connect without authentication, besides the node's own and root. Names or ids."},
   {MEMBER(security.credentials_file), any,
    "File that grants permissions to tokens and certificates; changes apply within a second. Without it, "
    "authenticated callers can write but not administer."},
@@ -114,7 +116,7 @@ constexpr setting_info security[] = {
    "File whose first line is the secret for mode `shared_secret`, at least 32 random bytes."},
   {MEMBER(security.client_secret_file), any,
    "File whose first line is the client secret, which is valid only on the client port. Clients configure it as "
-   "their shared secret. Defaults to the nodes' secret."},
+   "their shared secret. The mode `shared_secret` needs it for that port."},
   {MEMBER(security.require_tls), any,
    "Require TLS. By default, it is required if authentication is on and other machines can connect."},
   {MEMBER(security.certificate_file), any, "PEM file with the node's certificate and its chain."},
@@ -629,7 +631,7 @@ failure_or<done> setting_info::assign(raft_config& config, std::string_view inpu
   if (parsed && !check_limits(config, *this))
     return done{};
   const auto* example = parsed                                      ? ""
-                        : std::holds_alternative<milliseconds*>(to) ? ". Write it like 500ms, 5s or 2min"
+                        : std::holds_alternative<milliseconds*>(to) ? ". Write it with a unit, like 500ms, 5s or 2min"
                         : is_size(*this)                            ? ". Write it like 64KiB, 256MiB or 2GiB"
                                                                     : "";
   return invalid_argument("is " + (is_secret() ? "(hidden)" : quoted(std::string{input})) + ", but must be "

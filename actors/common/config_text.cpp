@@ -1,14 +1,12 @@
 // Parsing and formatting of settings: durations and sizes with units, configuration files, and typo suggestions.
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <numeric>
 #include <sstream>
 
 #include "kommander/config.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander {
 
@@ -102,6 +100,7 @@ failure_or<done> read_config_line(std::string_view text, config_line& line) {
   if (!value)
     return line.rejection(value.error().message);
   line.value = *std::move(value);
+  line.is_quoted = trim_blanks(rest.substr(1)).find_first_of("\"'") == 0;
   return done{};
 }
 
@@ -124,7 +123,8 @@ std::size_t edit_distance(std::string_view x, std::string_view y) {
 failure_or<std::chrono::milliseconds> parse_duration(std::string_view text) {
   // The clocks count nanoseconds in 63 bits, and callers add the duration to the current time.
   constexpr std::uint64_t hundred_years = std::uint64_t{36'500} * 86'400'000;
-  if (auto amount = parse_amount(text, duration_units, hundred_years))
+  auto has_unit = text.find_first_not_of("0123456789. \t") != std::string_view::npos;
+  if (auto amount = parse_amount(text, duration_units, hundred_years); amount && (has_unit || *amount == 0))
     return std::chrono::milliseconds{static_cast<std::int64_t>(*amount)};
   return invalid_argument("\"" + std::string{text}
                           + "\" is not a duration: write whole milliseconds with a unit, like 500ms, 5s, 2min or 1h");
@@ -181,18 +181,11 @@ failure config_line::rejection(const std::string& reason) const {
 }
 
 failure_or<std::vector<config_line>> read_config_file(const std::string& path) {
-  auto subject = "the configuration file " + path;
-  if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
-    return invalid_argument(subject + " is a directory: name a file");
-  std::string content(config_bytes_max + 1, '\0');
-  std::ifstream file{path};
-  if (!file || file.read(content.data(), std::ssize(content)).bad())
-    return invalid_argument(subject + " cannot be read: " + std::strerror(errno));
-  content.resize(static_cast<std::size_t>(file.gcount()));
-  if (content.size() > config_bytes_max)
-    return invalid_argument(subject + " is larger than " + size_text(config_bytes_max) + ": name another file");
+  auto content = read_text_file(path, config_bytes_max);
+  if (!content)
+    return invalid_argument("the configuration file " + path + " " + content.error().message);
   std::vector<config_line> lines;
-  std::istringstream in{content};
+  std::istringstream in{*content};
   std::size_t number = 0;
   for (std::string raw_line; std::getline(in, raw_line);) {
     config_line line{{}, {}, path, ++number};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/common/strings.hpp"
+
 namespace kommander::server {
 
 namespace {
@@ -85,7 +87,7 @@ std::string without_wrong_group(const std::string& name) {
 }
 
 option_values read_command_line(const std::vector<std::string>& arguments, declared_options declared,
-                                std::vector<std::string>& caf_arguments) {
+                                std::vector<std::string>& caf_arguments, problem_list& problems) {
   declared.insert(declared.end(), command_line_options.begin(), command_line_options.end());
   option_values values;
   for (auto next = arguments.begin(); next != arguments.end();) {
@@ -113,6 +115,8 @@ option_values read_command_line(const std::vector<std::string>& arguments, decla
     // Ignoring an empty value could make the node bootstrap its own cluster, or weaken its security.
     if (value.empty())
       reject("--" + name + " has an empty value, perhaps from an unset variable, but needs one. " + option->text);
+    if (auto valid = option->kind == value_kind::path ? check_path(value) : done{}; !valid)
+      problems.push_back("--" + name + " " + valid.error().message);
     while (option->kind == value_kind::list && has_value())
       value += "," + *next++;
     add_value(values, option->name, option->kind, {value, "--" + name});
@@ -175,6 +179,23 @@ void translate(option_values& values) {
   translate_directories(values);
 }
 
+failure_or<done> read_setting(const config_line& line, const declared_options& declared, option_values& values) {
+  const auto* option = find_declared(declared, line.name);
+  if (find_in(command_line_options, line.name) != nullptr
+      || (option == nullptr && find_in(original_options, line.name)))
+    return line.rejection("is only allowed on the command line: remove the line");
+  if (option == nullptr)
+    return line.rejection(no_such_option(line.name, declared, ""));
+  if (auto valid = line.check(option->kind == value_kind::path); !valid)
+    return valid;
+  auto text = option->kind == value_kind::path ? line.path() : line.value;
+  // Validate the line even if the command line overrides it. The override is applied later.
+  if (auto problem = option->assign(text); !problem.empty())
+    return line.rejection(problem);
+  values.emplace(option->name, option_value{text, line.file + ":" + std::to_string(line.number) + ": " + line.name});
+  return done{};
+}
+
 } // namespace
 
 std::string no_such_option(const std::string& name, const declared_options& all, const std::string& dashes) {
@@ -192,43 +213,39 @@ std::string no_such_option(const std::string& name, const declared_options& all,
 }
 
 option_values read_arguments(const std::vector<std::string>& arguments, const declared_options& declared,
-                             std::vector<std::string>& caf_arguments) {
+                             std::vector<std::string>& caf_arguments, problem_list& problems) {
   for (const auto& x : declared)
     if (x.group == application_group
         && (find_setting(x.name) != nullptr || find_in(declared, x.name) != &x
             || find_in(command_line_options, x.name) != nullptr))
       reject("the program declares the option --" + x.name + ", which already exists: choose another name");
-  auto values = read_command_line(arguments, declared, caf_arguments);
+  auto values = read_command_line(arguments, declared, caf_arguments, problems);
   translate(values);
   if (auto file = extract_option(values, "config"))
-    read_settings_file(file->text, declared, values);
+    read_settings_file(file->text, declared, values, problems);
   return values;
 }
 
-void assign_values(const option_values& values, const declared_options& declared) {
+void assign_values(const option_values& values, const declared_options& declared, problem_list& problems) {
   for (const auto& option : declared)
     if (auto value = values.find(option.name); value != values.end())
       if (auto problem = option.assign(value->second.text); !problem.empty())
-        reject(value->second.source + " " + problem);
+        problems.push_back(value->second.source + " " + problem);
 }
 
-void read_settings_file(const std::string& path, const declared_options& declared, option_values& values) {
+void read_settings_file(const std::string& path, const declared_options& declared, option_values& values,
+                        problem_list& problems) {
   auto lines = read_config_file(path);
   if (!lines)
     reject(lines.error().message);
-  for (const auto& line : *lines) {
-    const auto* option = find_declared(declared, line.name);
-    if (find_in(command_line_options, line.name) != nullptr
-        || (option == nullptr && find_in(original_options, line.name)))
-      reject(line.rejection("is only allowed on the command line: remove the line").message);
-    if (option == nullptr)
-      reject(line.rejection(no_such_option(line.name, declared, "")).message);
-    auto text = option->kind == value_kind::path ? line.path() : line.value;
-    // Validate the line even if the command line overrides it. The override is applied later.
-    if (auto problem = option->assign(text); !problem.empty())
-      reject(line.rejection(problem).message);
-    values.emplace(option->name, option_value{text, line.file + ":" + std::to_string(line.number) + ": " + line.name});
-  }
+  for (const auto& line : *lines)
+    if (auto read = read_setting(line, declared, values); !read)
+      problems.push_back(read.error().message);
+}
+
+void reject_all(const problem_list& problems) {
+  if (!problems.empty())
+    reject(join_with(problems, "\n"));
 }
 
 } // namespace kommander::server

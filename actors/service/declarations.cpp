@@ -51,7 +51,7 @@ std::string placeholder_for(const setting_info& setting, const setting_pointer& 
   if (std::holds_alternative<milliseconds*>(member))
     return "DURATION";
   if (std::holds_alternative<std::vector<std::string>*>(member))
-    return "HASH,...";
+    return name.ends_with("_users") ? "USER,..." : "HASH,...";
   if (setting.is_path())
     return name.ends_with("_dir") ? "DIRECTORY" : "FILE";
   if (name == "initial_members" || name == "join")

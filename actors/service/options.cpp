@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
-#include <fstream>
 #include <sstream>
 
+#include "actors/common/security_problems.hpp"
 #include "actors/node/configured_members.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::server {
 
@@ -80,9 +81,12 @@ void apply_discovery(const option_values& values, const command_line& line, opti
     reject("--discovery dns needs --discovery-name, a host name with the addresses of the nodes");
   out.dns.port = line.discovery_port != 0 ? line.discovery_port : out.raft.port;
   out.multicast.port = line.discovery_port != 0 ? line.discovery_port : out.multicast.port;
-  std::ifstream file{line.discovery_key_file};
-  if (!line.discovery_key_file.empty() && (!std::getline(file, out.multicast.key) || out.multicast.key.empty()))
-    reject("--discovery-key-file " + line.discovery_key_file + " cannot be read, or its first line is empty");
+  if (line.discovery_key_file.empty())
+    return;
+  auto key = read_first_line(line.discovery_key_file);
+  if (!key)
+    reject("--discovery-key-file " + line.discovery_key_file + " " + key.error().message);
+  out.multicast.key = *key;
 }
 
 /// Derives defaults from other options. Explicit values take precedence.
@@ -146,13 +150,14 @@ options parse(std::vector<std::string> arguments, const service_definition& defi
   command_line line;
   options out;
   auto declared = declare_all(line, out, definition);
-  auto values = read_arguments(arguments, declared, out.caf_arguments);
+  problem_list problems;
+  auto values = read_arguments(arguments, declared, out.caf_arguments, problems);
   if (values.contains("help") || values.contains("help-all"))
     throw early_exit{0, help_text(program, definition, values.contains("help-all"))};
   if (values.contains("version"))
     throw early_exit{0, program + " "
                           + (definition.version.empty() ? "with Kommander " KOMMANDER_VERSION : definition.version)};
-  assign_values(values, declared);
+  assign_values(values, declared, problems);
   for (const auto& [name, value] : values)
     out.texts[name] = value.text;
   out.check_only = values.contains("check") && values.at("check").text != "false";
@@ -162,6 +167,10 @@ options parse(std::vector<std::string> arguments, const service_definition& defi
     if (x.value(definition.defaults) != x.value(usual))
       values.emplace(x.option(), option_value{{}, "--" + x.option()});
   apply_settings(values, out.raft);
+  if (out.check_only)
+    for (const auto& each : security_problems(out.raft))
+      problems.push_back(with_option_names(each.message));
+  reject_all(problems);
   if (definition.machine)
     check_store_options(out, *definition.machine);
   if (definition.opens_local_ports)

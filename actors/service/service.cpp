@@ -9,6 +9,7 @@
 #include <future>
 #include <iostream>
 #include <mutex>
+#include <sstream>
 #include <thread>
 
 #include <caf/io/middleman.hpp>
@@ -21,6 +22,7 @@
 #include "actors/service/log_file.hpp"
 #include "actors/service/systemd.hpp"
 #include "kommander/detail/network_setup.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::server {
 
@@ -85,10 +87,23 @@ struct service_system_config : caf::actor_system_config {
     setup(*this);
     if (definition.configure)
       definition.configure(*this);
-    if (auto error = opts.caf_arguments.empty() ? caf::error{} : parse(opts.caf_arguments))
+    if (auto error = opts.caf_arguments.empty() ? caf::error{} : parse_with_file(opts.caf_arguments))
       reject("an option for CAF is unknown or invalid: " + to_string(error)
              + ". Options with a dot and --config-file are for CAF: use --config FILE for the node's settings, which "
                "--help-all lists");
+  }
+
+  /// CAF's own reader would stumble over a byte order mark.
+  caf::error parse_with_file(const std::vector<std::string>& arguments) {
+    constexpr std::string_view option = "--config-file=";
+    auto named = std::ranges::find_if(arguments, [&](const std::string& each) { return each.starts_with(option); });
+    if (named == arguments.end())
+      return parse(arguments);
+    auto text = read_text_file(named->substr(option.size()), caf_file_bytes_max);
+    if (!text)
+      reject(*named + " " + text.error().message);
+    std::istringstream file{*text};
+    return parse(arguments, file);
   }
 };
 

@@ -1,7 +1,6 @@
 // Prepares a CAF configuration for nodes and clients: message types, scheduler, and one option per setting.
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <list>
 #include <set>
 #include <span>
@@ -14,6 +13,7 @@
 #include "actors/service/arguments.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "kommander/raft.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander {
 
@@ -67,6 +67,20 @@ bool is_truncated_config(const std::string& text) {
     return false;
   auto brace = text.rfind('}'); // CAF 1.x accepts braces around the whole file
   return brace == std::string::npos || parse_with_sentinel_at(brace).count(sentinel) == 0;
+}
+
+bool is_caf_option(const std::string& name) {
+  return std::ranges::any_of(
+    std::array{"scheduler.", "work-stealing.", "middleman.", "logger.", "stream."},
+    [&](const char* group) { return name.starts_with(std::string{cafx::setting_prefix} + group); });
+}
+
+/// CAF 0.17 ignores a value of another type, whereas 1.x converts it or fails.
+bool has_type_of(const auto& option, const caf::config_value& value) {
+  if constexpr (requires { option.check(value); })
+    return !option.check(value);
+  else
+    return true;
 }
 
 /// The option that names the settings file.
@@ -135,6 +149,8 @@ struct option_group final : cafx::start_hook {
       text = text.substr(1, text.size() - 2);
     raft_config scratch;
     auto valid = to.setting != nullptr ? to.setting->assign(scratch, text) : failure_or<done>{done{}};
+    if (valid && to.setting != nullptr && to.setting->is_path())
+      valid = check_path(text);
     if (valid)
       return caf::config_value{text};
     component_logger("raft")->error("--{}.{} {}", group_name, to.name, valid.error().message);
@@ -146,11 +162,13 @@ struct option_group final : cafx::start_hook {
     const auto* text = caf::get_if<std::string>(&value);
     if (text == nullptr) // `parse` returns only strings
       return reject(misplaced_setting_error(to.name));
+    server::problem_list problems;
     if (to.setting == nullptr)
-      server::read_settings_file(*text, declared, values);
+      server::read_settings_file(*text, declared, values, problems);
     else
       values[to.name] = {*text, "--" + group_name + "." + to.name};
-    server::assign_values(values, declared);
+    server::assign_values(values, declared, problems);
+    server::reject_all(problems);
   } catch (const server::early_exit& end) {
     reject(end.message);
   }
@@ -171,6 +189,7 @@ struct option_group final : cafx::start_hook {
   void show_names_in_help();
   void check_name(const std::string& name);
   void check_file(const std::string& path);
+  void check_caf_keys(const caf::settings& group, const std::string& prefix, const std::string& subject);
   void init(caf::actor_system& system) override;
 };
 
@@ -186,21 +205,41 @@ void option_group::check_name(const std::string& name) {
            + " is set, but this program does not read it: it must call kommander::setup with its raft_config");
 }
 
+/// CAF ignores a key that it does not know. Applications may read undeclared keys, so only near misses of CAF's own fail.
+void option_group::check_caf_keys(const caf::settings& group, const std::string& prefix, const std::string& subject) {
+  std::vector<std::string> caf_names;
+  for (const auto& option : options)
+    if (std::string name{option.full_name().data(), option.full_name().size()}; is_caf_option(name))
+      caf_names.push_back(std::move(name));
+  for (const auto& [key, value] : group) {
+    auto name = prefix + key;
+    const auto* option = options.qualified_name_lookup(name);
+    if (const auto* inner = caf::get_if<caf::settings>(&value); inner != nullptr && option == nullptr)
+      check_caf_keys(*inner, name + ".", subject);
+    else if (option != nullptr && is_caf_option(name) && !has_type_of(*option, value))
+      reject(subject + " sets " + name + " to " + caf::deep_to_string(value)
+             + ", which has the wrong type: write numbers without quotes, and durations with a unit");
+    else if (auto similar = similar_name(name, caf_names); option == nullptr && !prefix.empty() && !similar.empty())
+      reject(subject + " sets " + name + ", which CAF does not know: write " + similar);
+  }
+}
+
 void option_group::check_file(const std::string& path) {
   auto subject = "the configuration file " + path;
   std::error_code ignored;
-  if (std::filesystem::is_directory(path, ignored))
-    reject(subject + " is a directory: name a file");
-  if (!std::filesystem::is_regular_file(path, ignored))
+  if (!std::filesystem::is_directory(path, ignored) && !std::filesystem::is_regular_file(path, ignored))
     return;
-  std::ifstream file{path};
-  const std::string text{std::istreambuf_iterator<char>{file}, {}};
+  auto read = read_text_file(path, server::caf_file_bytes_max);
+  if (!read)
+    return reject(subject + " " + read.error().message);
+  const auto& text = *read;
   if (is_truncated_config(text)) {
     first_error.clear(); // CAF 1.x has stored settings from the broken file, but the syntax error comes first
     reject(subject
            + " ends within a block, a list or a value, and CAF ignores that part: add the missing }, ] or value");
   }
   auto all = parse_caf_settings(text);
+  check_caf_keys(all, "", subject);
   if (const auto* group = caf::get_if<caf::settings>(&all[group_name]))
     for (const auto& entry : *group)
       if (find(entry.first) != nullptr)

@@ -22,20 +22,6 @@ inline std::string one_line(const actor_json& text) {
   return value{plain}.text() == plain ? plain : escaped_json(text.dump());
 }
 
-/// Returns why a line in a list of actors must not be taken as a plain name. Null if it may be.
-inline const char* why_not_plain_name(const std::string& line) {
-  auto first = line.find_first_not_of(' ');
-  if (line.starts_with("\xef\xbb\xbf"))
-    return "begins with a byte order mark: save the file without it";
-  if (first == std::string::npos || line[first] == '"' || line[first] == '{')
-    return "begins with a quotation mark: write such a name as {\"name\": …}, as actor list --json does";
-  if (std::ranges::any_of(line, [](unsigned char each) { return each < ' '; }))
-    return "has a control character: end each line with LF or CRLF, and write such a name as {\"name\": …}";
-  if (line.starts_with("NAME ") && line.contains(" LAST CHANGE "))
-    return "is the heading of a table: list the actors without --states";
-  return nullptr;
-}
-
 /// Returns "TYPE NAME".
 inline std::string actor_label(const actor_json& actor) {
   return one_line(actor.at("type")) + " " + one_line(actor.at("name"));

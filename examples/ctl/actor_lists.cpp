@@ -24,6 +24,12 @@ public:
     // nop
   }
 
+  /// A list that breaks off ends with a line that no reader takes for an actor, because a pipe hides the exit status.
+  ~actor_printer() {
+    if (printed_ > 0 && std::uncaught_exceptions() > 0)
+      std::cout << R"({"error":"the list is incomplete"})" << '\n';
+  }
+
   /// Returns how many actors to request next.
   [[nodiscard]] std::uint64_t page_limit() const {
     constexpr std::uint64_t page_max = 1000;
@@ -43,9 +49,16 @@ public:
   }
 
 private:
+  /// True if `send-all` reads the printed line as this name.
+  static bool is_plain_name(const actor_json& name) {
+    auto line = one_line(name);
+    auto first = line.find_first_not_of(' ');
+    return name == line && first != std::string::npos && line[first] != '{' && !line.starts_with("\xef\xbb\xbf");
+  }
+
   void print_names(const std::vector<actor_json>& names) const {
     for (const auto& name : names) {
-      if (!opts_.json && why_not_plain_name(one_line(name)) == nullptr)
+      if (!opts_.json && is_plain_name(name))
         std::cout << one_line(name) << '\n';
       else
         std::cout << escaped_json(actor_json{{"name", name}}.dump()) << '\n';

@@ -238,7 +238,10 @@ void run_repair(const options& opts) {
     confirm(opts, wording.prompt + target + "?");
   else if (args.repair == "suspend" && args.name.empty()) // a forgotten name would be an outage
     confirm(opts, "Suspend all actors of " + target + "?");
-  auto post = [&, body = opts.text == "-" ? read_input("-", body_bytes_max) : opts.text] {
+  auto body = opts.text == "-" ? read_input("-", body_bytes_max) : opts.text;
+  if (opts.text == "-" && body.empty()) // the command that should have written it has probably failed
+    throw wrong_usage("standard input is empty, but must be a JSON object. Nothing was changed");
+  auto post = [&] {
     auto url = path;
     for (const auto& [name, text] : parameters)
       url += (url == path ? "?" : "&") + name + "=" + url_encode(text);

@@ -2,6 +2,8 @@
 
 #include "output.hpp"
 
+#include <kommander/text_input.hpp>
+
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -9,7 +11,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <fstream>
 #include <iostream>
 #include <sstream>
 
@@ -24,10 +25,12 @@ namespace {
 }
 
 std::string read_password(const std::string& path) {
-  std::string text;
-  if (std::ifstream file{path}; !path.empty() && (!std::getline(file, text) || text.empty()))
-    throw wrong_usage("--ca-password-file: " + path + " cannot be read, or is empty");
-  return text;
+  if (path.empty())
+    return {};
+  auto line = kommander::read_first_line(path);
+  if (!line)
+    throw wrong_usage("--ca-password-file: " + path + " " + line.error().message);
+  return *line;
 }
 
 credential_row parse_row(const std::string& line) {
@@ -160,10 +163,11 @@ bool cluster_directory::has(const std::string& name) const {
 std::string cluster_directory::read(const std::string& name) const {
   if (auto found = changes_.find(name); found != changes_.end())
     return found->second.text;
-  std::ifstream file{path_ / name, std::ios::binary};
-  if (!file)
-    throw_file_error("read", path_ / name);
-  return {std::istreambuf_iterator<char>{file}, {}};
+  constexpr std::size_t file_bytes_max = std::size_t{16} << 20;
+  auto text = kommander::read_text_file(path_ / name, file_bytes_max);
+  if (!text)
+    throw rejection((path_ / name).string() + " " + text.error().message);
+  return *text;
 }
 
 void cluster_directory::write(const std::string& name, std::string text, file_mode mode) {

@@ -3,10 +3,12 @@
 #include "command_line.hpp"
 #include "output.hpp"
 
+#include <kommander/text_input.hpp>
+
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
-#include <fstream>
+#include <sstream>
 
 #include <unistd.h>
 
@@ -68,6 +70,7 @@ void apply_config_file(CLI::App& app, const std::string& path) {
         + (suggestion.empty() ? "See \"Connection\" in: kommanderctl --help" : "Did you mean " + suggestion + "?"));
     }
     auto* option = app.get_option("--" + each.name);
+    value_or_exit(each.check(option->get_option_text() == "FILE"), exit_status::wrong_usage);
     if (option->count() > 0
         || (has_own_certificate && (each.name == "token-file" || each.name.starts_with("private-key"))))
       continue;
@@ -80,8 +83,11 @@ void apply_config_file(CLI::App& app, const std::string& path) {
 }
 
 std::string read_token(const std::string& path) {
+  auto line = read_first_line(path);
+  if (!line)
+    throw wrong_usage("--token-file: " + path + " " + line.error().message);
   std::string token;
-  if (!(std::ifstream{path} >> token))
+  if (!(std::istringstream{*line} >> token))
     throw wrong_usage("--token-file: " + path + " has no token in its first line");
   return token;
 }

@@ -32,6 +32,8 @@ credential_row& new_credential(cluster_directory& directory, const directory_opt
   for (const auto& prefix : args.prefixes) {
     if (!prefix.ends_with('/') || std::ranges::any_of(prefix, [](unsigned char c) { return c <= ' '; }))
       throw wrong_usage("--prefix is \"" + prefix + "\", but must end with '/', and have no spaces");
+    if (prefix.contains("/,"))
+      throw wrong_usage("--prefix is \"" + prefix + "\", but takes one prefix: repeat the option for each");
     row.words.push_back("prefix=" + prefix);
   }
   value_or_exit(kommander::check_actor_patterns(args.actors), exit_status::wrong_usage);

@@ -2,9 +2,9 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 #include <kommander/kv.hpp>
+#include <kommander/text_input.hpp>
 
 #include <charconv>
-#include <regex>
 
 namespace ctl {
 
@@ -32,13 +32,10 @@ Examples:
 Exit status: 0 done, 1 rejected without any effect, 2 wrong usage,
 3 the outcome is unknown or the operation still runs, 4 no node responds.)";
 
-/// Declares a duration option. The unit is mandatory, because a bare number could mean seconds or milliseconds.
 template <class Field>
 CLI::Option* add_duration(CLI::App& command, const std::string& name, Field& field, const std::string& text,
                           std::chrono::milliseconds minimum, std::chrono::milliseconds maximum) {
   auto parse_value = [=, &field](const std::string& input) {
-    if (!input.empty() && input != "0" && input.find_first_not_of("0123456789.") == std::string::npos)
-      throw CLI::ValidationError{name, input + " needs a unit, for example " + input + "s. Units: ms, s, min, h, d"};
     auto length = parse_duration(input);
     if (!length)
       throw CLI::ValidationError{name, length.error().message};
@@ -50,27 +47,37 @@ CLI::Option* add_duration(CLI::App& command, const std::string& name, Field& fie
   return command.add_option_function<std::string>(name, parse_value, text)->option_text("DURATION");
 }
 
-/// Parses milliseconds since 1970, or a date and time. The zone is mandatory, because the nodes of a restore may differ in it.
-std::uint64_t parse_time(const std::string& name, const std::string& text) {
-  static const std::regex milliseconds{R"([1-9]\d{11,12})"};
-  static const std::regex date{R"((\d{4})-(\d\d)-(\d\d)[T ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)?)"
-                               R"( ?(?:Z|UTC|([+-])([01]\d):?([0-5]\d)))"};
+/// Also takes milliseconds since 1970, as `--json` prints them. No time in seconds has that many digits.
+std::uint64_t parse_restore_time(const std::string& text) {
   using namespace std::chrono;
-  if (std::regex_match(text, milliseconds))
+  if ((text.size() == 12 || text.size() == 13) && text[0] != '0' && text.find_first_not_of("0123456789") == text.npos)
     return std::stoull(text);
-  if (std::smatch found; std::regex_match(text, found, date)) {
-    auto number = [&](int group) { return found[group].matched ? std::stoi(found[group]) : 0; };
-    auto day = year{number(1)} / number(2) / number(3);
-    auto offset = (found[8] == "-" ? -1 : 1) * (hours{number(9)} + minutes{number(10)});
-    auto time = sys_days{day} + hours{number(4)} + minutes{number(5)} + seconds{number(6)} - offset;
-    if (day.ok() && time.time_since_epoch() > seconds{0})
-      return 1000 * static_cast<std::uint64_t>(time.time_since_epoch().count())
-             + std::stoull((found[7].str() + "000").substr(0, 3));
-  }
+  if (auto time = parse_time(text); time && time->seconds > sys_seconds{})
+    return static_cast<std::uint64_t>((time->seconds.time_since_epoch() + floor<milliseconds>(time->fraction)).count());
   throw CLI::ValidationError{
-    name, text
-            + " is not a time with the zone UTC or an offset. Write it as '2027-01-04 11:30:00 UTC', as "
-              "2027-01-04T12:30:00.250+01:00, or in milliseconds since 1970"};
+    "--until", text
+                 + " is not a time with the zone UTC or an offset. Write it as '2027-01-04 11:30:00 UTC', as "
+                   "2027-01-04T12:30:00.250+01:00, or in milliseconds since 1970"};
+}
+
+/// A header cannot carry these, so two different keys would become one.
+std::string check_header_value(const std::string& text) {
+  auto is_control = [](unsigned char each) { return each < ' ' || each == 0x7f; };
+  if (std::ranges::any_of(text, is_control) || text.starts_with(' ') || text.ends_with(' '))
+    return "the value has a line break, another control character, or a space at one end: remove it";
+  return {};
+}
+
+/// A shell leaves the ~ in --data-dir=~/data alone.
+void require_expanded_paths(CLI::App& command) {
+  for (auto* option : command.get_options())
+    if (option->get_option_text() == "DIRECTORY")
+      option->check([](const std::string& text) {
+        auto valid = check_path(text);
+        return valid ? std::string{} : "the value " + valid.error().message;
+      });
+  for (auto* inner : command.get_subcommands({}))
+    require_expanded_paths(*inner);
 }
 
 /// Declares a repeatable option. Each use takes one value, so that it does not swallow the arguments after it.
@@ -607,6 +614,7 @@ private:
     command
       .add_option("--idempotency-key", out_.store.idempotency_key, "Identifies this change. Use a new one for each")
       ->required()
+      ->check(check_header_value)
       ->check(not_empty_)
       ->option_text("TEXT");
     command.add_option("--from", args.input, "Names or JSON lines, or - for standard input (default: all actors)")
@@ -643,7 +651,7 @@ private:
     };
     auto* suspend =
       add_repair("suspend", "Stop running the code of an actor or a type. Nothing is lost", /*allows_type=*/true);
-    add_parameter(suspend, "--reason", "reason", "Shown to callers and in findings")->option_text("TEXT");
+    add_parameter(suspend, "--reason", "reason", "Shown to operators and in findings")->option_text("TEXT");
     add_repair("resume", "End the suspension of an actor, or of a type and its handlers", /*allows_type=*/true)
       ->add_flag("--all", args.resumes_all, "Resume the type and each of its suspended actors")
       ->excludes("NAME");
@@ -656,6 +664,7 @@ private:
     send->add_option("JSON", out_.text, "Its fields, or - for standard input (default: {})");
     send->add_option("--idempotency-key", out_.store.idempotency_key, "Retries with the same key are deduplicated")
       ->required()
+      ->check(check_header_value)
       ->check(not_empty_)
       ->option_text("TEXT");
     send->add_flag("--force", out_.force, "Run the handler even if it is suspended");
@@ -722,7 +731,7 @@ private:
         ->check(reject_url);
       command
         ->add_option_function<std::string>(
-          "--until", [&out = out_](const std::string& text) { out.until = parse_time("--until", text); },
+          "--until", [&out = out_](const std::string& text) { out.until = parse_restore_time(text); },
           "Such as '2027-01-04 11:30:00 UTC' (default: the latest time)")
         ->option_text("TIME");
     }
@@ -783,6 +792,7 @@ command_line::command_line() : app{"Manage a Kommander cluster through the clien
   app.require_subcommand(1); // later words are then arguments, even if they match a command name
   declarations{*this}.declare_all();
   require_decimal_numbers(app);
+  require_expanded_paths(app);
   app.footer(top_footer);
 }
 

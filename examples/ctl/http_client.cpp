@@ -73,12 +73,16 @@ http_client::http_client(cluster_connection& cluster, const options& opts, const
     throw rejection(name + " has no HTTP port: set http_port (--http-port of the server)");
   auto security = opts.connection.security;
   security.node = node.id;
+  // The node's word alone must not decide whether a token crosses the network in clear text.
   auto needs_tls = status->http_encrypted || security.security.mode == auth_mode::mutual_tls
-                   || security.security.require_tls.value_or(false);
-  client_ = std::make_unique<httplib::Client>((needs_tls ? "https://" : "http://")
-                                              + to_string(endpoint{node.address.host, status->http_port}));
-  if (needs_tls) {
-    auto* tls = openssl_context(*client_);
+                   || security.security.require_tls.value_or(!token_.empty() && !is_loopback(node.address.host));
+  // The library's parser of URLs misreads IPv6 addresses, so it gets the host and the port.
+  if (!needs_tls) {
+    client_ = std::make_unique<httplib::ClientImpl>(node.address.host, status->http_port);
+  } else {
+    auto secure = std::make_unique<httplib::SSLClient>(node.address.host, status->http_port);
+    auto* tls = openssl_context(*secure);
+    client_ = std::move(secure);
     if (tls == nullptr)
       throw command_exit{exit_status::unreachable, "no connection with TLS to " + name + " can be prepared"};
     client_->enable_server_certificate_verification(false); // the library's rules apply instead

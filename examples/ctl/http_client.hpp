@@ -12,7 +12,7 @@
 #include <vector>
 
 namespace httplib {
-class Client;
+class ClientImpl;
 }
 
 namespace ctl {
@@ -66,7 +66,7 @@ public:
   http_result stream(const std::string& path, const std::function<bool(std::string_view)>& on_data);
 
 private:
-  std::unique_ptr<httplib::Client> client_;
+  std::unique_ptr<httplib::ClientImpl> client_;
   std::string token_;
   std::function<std::string()> tls_error_ = [] { return std::string{}; }; ///< Returns why a certificate was rejected.
 };

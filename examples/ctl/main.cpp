@@ -9,6 +9,9 @@
 #include <csignal>
 #include <iostream>
 
+#include <poll.h>
+#include <unistd.h>
+
 namespace {
 
 int report(const ctl::command_exit& result, bool as_json) {
@@ -23,6 +26,17 @@ int report(const ctl::command_exit& result, bool as_json) {
   return code;
 }
 
+/// A node that resets its connection must not end the command. A reader of the output that has left does, as usual.
+void on_broken_pipe(int signal) {
+  auto error = errno;
+  pollfd output{STDOUT_FILENO, 0, 0};
+  if (::poll(&output, 1, 0) > 0) {
+    std::signal(signal, SIG_DFL);
+    std::raise(signal);
+  }
+  errno = error;
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -31,6 +45,8 @@ int main(int argc, char** argv) {
   spdlog::set_default_logger(spdlog::stderr_logger_mt("kommanderctl"));
   spdlog::default_logger()->sinks().front()->set_level(spdlog::level::warn); // library loggers set their own levels
   std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then returns an error
+  if (std::signal(SIGPIPE, on_broken_pipe) == SIG_IGN)
+    std::signal(SIGPIPE, SIG_IGN);
   auto** dashes = std::find(argv, argv + argc, std::string_view{"--"});
   auto wants_json = std::count(argv, dashes, std::string_view{"--json"}) > 0; // even if parsing fails
   try {

@@ -5,14 +5,13 @@
 #include "actor_api.hpp"
 #include "interruption.hpp"
 #include "send_job.hpp"
+#include "send_list.hpp"
 
 #include <kommander/text_encoding.hpp>
+#include <kommander/text_input.hpp>
 
 #include <spdlog/fmt/fmt.h>
 
-#include <cstring>
-#include <filesystem>
-#include <fstream>
 #include <future>
 #include <thread>
 
@@ -39,76 +38,10 @@ std::int64_t wall_clock_ms() {
 
 // -- the list ---------------------------------------------------------------------------------------------------------
 
-/// Takes a name as the HTTP API prints it: a string, or `{"base64": …}` if it is not UTF-8.
-std::optional<std::string> actor_name_in(const actor_json& name) {
-  if (name.is_string())
-    return name.get<std::string>();
-  if (name.is_object() && name.contains("base64") && name.at("base64").is_string())
-    return from_base64(name.at("base64").get<std::string>());
-  return std::nullopt;
-}
-
 void add_listed_actors(const options& opts, actor_api_client& api, const send_job::line_adder& add) {
   std::int64_t line = 0;
   api.read_pages("listing the actors", "/v1/actors/" + url_encode(opts.actors.type) + "?limit=1000", "names",
                  [&](const actor_json& name) { add(++line, actor_name_in(name).value(), {}); });
-}
-
-/// A misread name would create an actor, so anything ambiguous is an error.
-void add_input_line(const std::string& text, std::int64_t line, const send_job::line_adder& add) {
-  constexpr int depth_max = 1000; // printing a document is recursive
-  auto invalid = [&](const std::string& rule) {
-    return wrong_usage(fmt::format("line {} of --from {}. Nothing was sent", line, rule));
-  };
-  auto first = text.find_first_not_of(" \t");
-  if (first == std::string::npos)
-    return;
-  if (text[first] != '{') {
-    if (const auto* rule = why_not_plain_name(text))
-      throw invalid(rule);
-    return add(line, text, {});
-  }
-  actor_json object;
-  try {
-    object = actor_json::parse(text, [&](int depth, actor_json::parse_event_t, const actor_json&) {
-      if (depth > depth_max)
-        throw invalid(fmt::format("is nested more than {} levels deep", depth_max));
-      return true;
-    });
-  } catch (const actor_json::exception& error) {
-    throw invalid(fmt::format("is not valid JSON: {}", error.what()));
-  }
-  auto name = object.contains("name") ? actor_name_in(object.at("name")) : std::nullopt;
-  if (!name || name->empty())
-    throw invalid("must be a JSON object with a \"name\"");
-  auto has_message = object.contains("message");
-  if (object.size() != (has_message ? 2u : 1u) || (has_message && !object.at("message").is_object()))
-    throw invalid("may only have a \"name\", and the fields of the message as the object \"message\"");
-  add(line, *name, has_message ? object.at("message").dump() : "");
-}
-
-void read_input_lines(const std::string& path, const std::function<void(const std::string&)>& visit) {
-  std::ifstream opened;
-  if (path != "-")
-    opened.open(path, std::ios::binary);
-  std::istream& file = path == "-" ? std::cin : opened;
-  for (std::string text; std::getline(file, text);) {
-    if (text.ends_with('\r'))
-      text.pop_back();
-    visit(text);
-  }
-  if (!file.eof())
-    throw wrong_usage(fmt::format("--from: {} cannot be read: {}", path, std::strerror(errno)));
-}
-
-/// Empty unless the path is a regular file. A query in a pipe rightly has other results once messages are applied.
-std::string digest_of_input(const std::string& path) {
-  std::error_code ignored;
-  if (path == "-" || !std::filesystem::is_regular_file(path, ignored))
-    return {};
-  std::string digest = "0";
-  read_input_lines(path, [&](const std::string& text) { digest = std::to_string(hash64(digest + ' ' + text)); });
-  return digest;
 }
 
 // -- the job ----------------------------------------------------------------------------------------------------------
@@ -150,6 +83,8 @@ void require_same_job(const std::string& path, const job_definition& stored, con
 job_definition prepare_job(const options& opts, actor_api_client& api, send_job& job) {
   const auto& args = opts.send_all;
   auto content = actor_json::parse(opts.text.empty() ? "{}" : opts.text, nullptr, /*allow_exceptions=*/false);
+  if (content.is_object() && !opts.text.empty())
+    value_or_exit(check_json(opts.text), exit_status::wrong_usage);
   if (!content.is_object())
     throw wrong_usage("JSON must be an object with the fields of the message, such as '{\"cents\": 500}'");
   if (opts.store.idempotency_key.size() > job_key_bytes_max)
@@ -169,11 +104,10 @@ job_definition prepare_job(const options& opts, actor_api_client& api, send_job&
     return job.definition().value();
   }
   job.create(wanted, [&](const send_job::line_adder& add) {
-    std::int64_t line = 0;
     if (args.input.empty())
       add_listed_actors(opts, api, add);
     else
-      read_input_lines(args.input, [&](const std::string& text) { add_input_line(text, ++line, add); });
+      read_send_list(opts, api, add);
     if (job.counts().total == 0) // a later run would resume it, and report success
       throw wrong_usage("the list has no actors, so no job was saved: check the type, or the command that lists them");
     std::cerr << fmt::format("This is a new job. Messages that another job sent with its key over {} ago would be "
@@ -417,7 +351,7 @@ void report_job(const options& opts, send_job& job, const std::string& stop_reas
 
 void send_to_all(const options& opts) {
   ::umask(S_IRWXG | S_IRWXO);    // the job file contains the messages
-  std::signal(SIGPIPE, SIG_IGN); // a node may close its connection during a request
+  std::signal(SIGPIPE, SIG_IGN); // a run must record its results even if nobody reads its output
   actor_api_client api{opts};
   send_job job{opts.send_all.job_file};
   auto definition = prepare_job(opts, api, job);

@@ -36,8 +36,9 @@ std::string qualified_name(const std::string& host) {
 }
 
 failure_or<net::access_rules> make_access_rules(const raft_config& config, const std::string& listed_host,
-                                                bool encrypted, std::shared_ptr<audit_trail> audit) {
-  auto control = net::access_control::open(config.security, std::move(audit));
+                                                bool encrypted, caf::actor_system& system, const raft_actor& node) {
+  auto control = net::access_control::open(config.security, audit_trail_of(&system, node.id()),
+                                           node_local<cluster_format>(&system, node.id()));
   if (!control)
     return control.error();
   net::access_rules rules{*std::move(control), config.security.mode == auth_mode::disabled && !encrypted};
@@ -121,7 +122,12 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
       return tls.error();
     parts.tls = *tls;
   }
-  auto rules = make_access_rules(config, listed_host, parts.tls != nullptr, audit_trail_of(&system, node.id()));
+  auto users = net::local_users::of(config.security);
+  if (!users)
+    return users.error();
+  if (config.security.credentials_file.empty())
+    parts.users = *users;
+  auto rules = make_access_rules(config, listed_host, parts.tls != nullptr, system, node);
   if (!rules)
     return rules.error();
   auto server = std::make_shared<http_server>(system, node, config, *std::move(rules));

@@ -289,6 +289,7 @@ private:
     failure (*read_outcome)(cafx::message_content& response, problem_details, caf::message& reply) = nullptr;
     problem_details details = problem_details::redacted;
     std::function<void(const failure&)> audit_outcome = {}; ///< Null if no outcome is audited.
+    std::optional<worker_request> redacted = {};            ///< Set if its result needs `key_confinement::redact`.
     caf::response_promise promise = {};
   };
 
@@ -326,6 +327,9 @@ private:
     if (!admitted)
       return reject<Response>(admitted.error());
     admitted->details = problem_details_for(from);
+    if constexpr (std::is_same_v<Request, worker_request>)
+      if (rules_->confine.redact != nullptr && !from.may_inspect())
+        admitted->redacted = what;
     if constexpr (requires { bind_to(from, what); })
       bind_to(from, what);
     if constexpr (std::is_same_v<Request, read_applied>)
@@ -494,6 +498,8 @@ private:
       auto verdict = response != nullptr ? open.read_outcome(*response, open.details, reply) : failure_of(cause);
       if (open.audit_outcome)
         open.audit_outcome(verdict);
+      if (open.redacted && reply.match_elements<worker_result>())
+        rules_->confine.redact(*open.redacted, reply.get_mutable_as<worker_result>(0));
       open.reservation.reset();
       if (permit)
         permit->finish(charge(reply, verdict.code));

@@ -5,6 +5,7 @@
 #include <future>
 #include <memory>
 
+#include "actors/common/node_local.hpp"
 #include "net/discovery/resolve.hpp"
 #include "net/middleman/client_guard.hpp"
 #include "net/middleman/port.hpp"
@@ -140,17 +141,18 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
     net::make_layer_factory(security.security, {net::layer_purpose::clients, security.node, security.cluster_id, *at});
   if (!secured.ok())
     return secured.error();
-  auto access = net::access_control::open(security.security, audit_trail_of(&system, node.id()));
+  auto access = net::access_control::open(security.security, audit_trail_of(&system, node.id()),
+                                          node_local<cluster_format>(&system, node.id()));
   if (!access)
     return access.error();
   auto rules = limits_of(limits, node.id());
   rules.layers = secured->layers;
+  rules.users = secured->users;
   rules.resources = admission_of(&system, node.id());
   auto shared = std::make_shared<const net::guard_rules>(net::guard_rules{
     caf::actor_cast<caf::weak_actor_ptr>(node), *access, security.confine, security.audit_worker, rules.resources});
-  rules.admit = [&system, shared](const net::layer_peer& peer, const std::string& address, const std::string& token,
-                                  std::function<void()> close) {
-    return net::spawn_client_guard(system, shared, {address, peer, net::proof_of_token(token)}, std::move(close));
+  rules.admit = [&system, shared](net::presented_credentials proof, std::function<void()> close) {
+    return net::spawn_client_guard(system, shared, std::move(proof), std::move(close));
   };
   auto published = caf::actor_cast<caf::strong_actor_ptr>(node);
   auto port = net::open_port::open(system, *at, published, system.message_types(node), rules);
@@ -182,8 +184,8 @@ failure_or<raft_actor> connect(caf::actor_system& system, const endpoint& node, 
   auto untried = found.hosts.size();
   for (const auto& host : found.hosts) {
     endpoint where{host, node.port}; // the need for TLS depends on the address, not on the name
-    auto secured =
-      net::make_layer_factory(security.security, {net::layer_purpose::clients, {}, security.cluster_id, where, false});
+    auto secured = net::make_layer_factory(
+      security.security, {net::layer_purpose::clients, {}, security.cluster_id, where, false, !security.token.empty()});
     if (!secured.ok())
       return secured.error();
     auto attempt_timeout = time_left(end) / untried--; // a silent address must leave time for the others

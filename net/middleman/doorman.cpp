@@ -142,12 +142,20 @@ bool doorman::new_connection() {
     ::close(socket);
     return !detached();
   }
+  auto refusal = limits_->users ? limits_->users->refusal(socket) : std::string{};
+  if (!refusal.empty() && !limits_->admit) { // a client port gives the reason to its caller instead
+    if (state_->auth_failure_log.admit() >= 0)
+      state_->log->warn("closed a connection to the Raft port: {}", refusal);
+    ++state_->counters.auth_failures;
+    ::close(socket);
+    return true;
+  }
   ++state_->counters.accepted;
   tune(socket);
   if (int unsent = 256 << 10; limits_->resources) // admission control cannot count what the kernel holds
     ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-  auto connection = caf::make_counted<scribe>(loop_, state_, socket, limits_,
-                                              connection_origin{true, {}, std::move(address), rate_limiter_});
+  auto connection = caf::make_counted<scribe>(
+    loop_, state_, socket, limits_, connection_origin{true, {}, std::move(address), rate_limiter_, std::move(refusal)});
   connections_.push_back(connection);
   limit_unadmitted();
   auto& maximum = state_->counters.peak_accepted; // only this thread changes it

@@ -19,6 +19,9 @@ public:
     if (auto missing = missing_permission(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
         !missing.empty())
       return failure{status::unauthorized, std::move(missing)};
+    if (confine_.rewrites_administrators && sender_.key_owner != 0 && !is_confined() && is_data_access(needed))
+      if (auto rewritten = request; check_request(rewritten))
+        request = std::move(rewritten);
     return is_confined() && is_data_access(needed) ? check_request(request) : done{};
   }
 

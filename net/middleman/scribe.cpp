@@ -362,7 +362,8 @@ bool scribe::on_payload(cafx::execution_context* context, cafx::byte_buffer& pay
 /// Past the broker, a request's connection is unknown, so each client connection gets its own receiver.
 void scribe::route_request() {
   if (receiver_.id == 0)
-    receiver_ = limits_->admit(layer_ ? layer_->peer() : layer_peer{}, origin_.address, filter_.take_token(),
+    receiver_ = limits_->admit({origin_.address, layer_ ? layer_->peer() : layer_peer{},
+                                proof_of_token(filter_.take_token()), origin_.user_refusal},
                                [self = scribe_handle{this}] { self->disconnect(); });
   write_big_endian(cafx::chars(header_).subspan(24, 8), receiver_.id);
 }

@@ -69,6 +69,7 @@ struct connection_origin {
   raft_id expected;                                ///< Dialed node. 0: any.
   std::string address;                             ///< Address of the peer.
   std::shared_ptr<handshake_limiter> rate_limiter; ///< Notified when the peer authenticates. May be null.
+  std::string user_refusal = {};                   ///< See `local_users::refusal`.
 };
 
 /// Returns why `peer` must not send a frame as `sender`. Empty: it may.

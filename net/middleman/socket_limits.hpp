@@ -12,6 +12,8 @@
 #include <caf/fwd.hpp>
 
 #include "net/middleman/client_account.hpp"
+#include "net/security/credentials.hpp"
+#include "net/security/local_users.hpp"
 #include "net/security/security_layer.hpp"
 
 namespace kommander::net {
@@ -42,15 +44,14 @@ struct socket_limits {
   bool requires_authentication = false; ///< True if the layer must have authenticated the sender of each frame.
 
   admission_ptr resources; ///< Client port: replaces `connections_max` and `unsent_bytes_max`.
-  /// Client port: spawns a connection's receiver on its first request. `token` is empty if the client presented none.
-  /// `close` closes the connection, and may be called from any thread.
-  std::function<request_receiver(const layer_peer& peer, const std::string& address, const std::string& token,
-                                 std::function<void()> close)>
-    admit;
+  /// Client port: spawns a connection's receiver on its first request. `close` closes the connection, and may be called
+  /// from any thread.
+  std::function<request_receiver(presented_credentials proof, std::function<void()> close)> admit;
   std::string token;   ///< Client: token that precedes its handshake. Empty: none.
   std::string purpose; ///< Client: port and credential. Only connections with equal values replace each other.
 
   // Before the peer is authenticated.
+  std::shared_ptr<const local_users> users;  ///< Null: any user of this machine may connect.
   layer_factory_ptr layers;                  ///< Protection of each connection. Null: none.
   std::size_t pre_auth_bytes_max = 64 << 10; ///< Limit on received bytes, and on held-back output.
   std::uint32_t handshakes_per_second = 50;  ///< Maximum failed handshakes per address and port.

@@ -103,6 +103,7 @@ failure_or<endpoint> middleman_transport_impl::open(caf::actor_system& system, n
   auto node_gateway = spawn_gateway(system, context);
   auto limits = limits_of(context, node_gateway.id());
   limits.layers = secured->layers;
+  limits.users = secured->users;
   auto port =
     open_port::open(system, *at, caf::actor_cast<caf::strong_actor_ptr>(node_gateway), gateway_interface(), limits);
   if (!port.ok()) {

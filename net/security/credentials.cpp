@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
 
 #include "actors/common/byte_order.hpp"
+#include "kommander/text_input.hpp"
 #include "net/security/certificate.hpp"
 #include "net/security/keys.hpp"
 
@@ -49,6 +49,9 @@ std::string parse_credential_attribute(std::string_view word, credential& to) {
     return add_hash(key, value, to.tokens);
   if (key == "certificate-sha256")
     return add_hash(key, value, to.certificates);
+  if ((key == "prefix" && value.contains("/,")) || (key == "actor" && value.contains(',')))
+    return "\"" + escaped(value) + "\" has a comma, but is read as one value: write " + std::string{key}
+           + "= before each";
   if (key == "prefix" && !value.ends_with('/'))
     return "the prefix \"" + escaped(value) + "\" must end with '/', because the keys of one key group change together";
   if (key == "prefix")
@@ -138,17 +141,11 @@ std::string credentials_digest_of(const std::map<std::string, credential, std::l
 
 failure_or<std::string> read_credentials_file(const std::string& file) {
   std::error_code failed;
-  auto size = std::filesystem::file_size(file, failed); // also rejects a pipe, which would block
+  std::ignore = std::filesystem::file_size(file, failed); // rejects a pipe, which would block
   if (failed)
     return invalid_argument("it cannot be read: " + failed.message());
-  if (size > credentials_bytes_max)
-    return invalid_argument("it has " + std::to_string(size)
-                            + " bytes, but may have 1 MiB: let callers share credentials");
-  std::ifstream in{file, std::ios::binary};
-  std::string text(size, '\0');
-  if (!in.read(text.data(), static_cast<std::streamsize>(size)))
-    return invalid_argument("it cannot be read: allow the node's user to read it");
-  return text;
+  auto text = read_text_file(file, credentials_bytes_max);
+  return text ? text : invalid_argument("it " + text.error().message);
 }
 
 /// A certificate keeps its name, and thus its sessions (`owner_number`), when a cluster gets its first credentials
@@ -231,8 +228,10 @@ access_control::access_control(const security_config& config, std::shared_ptr<au
     reader_{"it", [file = file_] { return read_credentials_file(file); }} {}
 
 failure_or<std::shared_ptr<access_control>> access_control::open(const security_config& config,
-                                                                 std::shared_ptr<audit_trail> audit) {
+                                                                 std::shared_ptr<audit_trail> audit,
+                                                                 std::shared_ptr<const cluster_format> format) {
   std::shared_ptr<access_control> opened{new access_control{config, std::move(audit)}};
+  opened->format_ = std::move(format);
   if (auto read = opened->read_file(); !read)
     return read.error();
   return opened;
@@ -289,7 +288,19 @@ void access_control::on_change(std::uint64_t id, std::function<void()> changed) 
     listeners_.erase(id);
 }
 
+/// Stored keys depend on the hash, so it must never change. A certificate keeps its keys when the file begins to list it.
 auth_result access_control::identify(const presented_credentials& proof, clock::time_point now) {
+  auto found = authenticate(proof, now);
+  std::string_view name = found.sender.name;
+  auto has_credentials = !file_.empty() || mode_ != auth_mode::disabled;
+  if (has_credentials && format_ && format_->value >= key_owner_format)
+    found.sender.key_owner = hash64(name.substr(name.starts_with(wildcard_credential_name) ? 1 : 0)) | 1;
+  return found;
+}
+
+auth_result access_control::authenticate(const presented_credentials& proof, clock::time_point now) {
+  if (file_.empty() && !proof.user_refusal.empty())
+    return unauthenticated_caller(proof.address, proof.user_refusal);
   if (file_.empty() && mode_ == auth_mode::disabled)
     return {{"*anonymous", proof.address, access_level::administer}, {}};
   auto table = current_table(now);

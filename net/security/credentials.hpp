@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/common/audit.hpp"
+#include "actors/common/key_owner.hpp"
 #include "kommander/config.hpp"
 #include "net/security/security_layer.hpp"
 #include "net/security/timed_reader.hpp"
@@ -43,8 +44,9 @@ std::string proof_of_token(std::string_view token);
 /// Everything that a caller has presented. Contains no secrets.
 struct presented_credentials {
   std::string address;
-  layer_peer peer = {};   ///< Handshake result. Not `authenticated`: neither certificate nor secret.
-  std::string token = {}; ///< `proof_of_token` of its token. Empty: none.
+  layer_peer peer = {};          ///< Handshake result. Not `authenticated`: neither certificate nor secret.
+  std::string token = {};        ///< `proof_of_token` of its token. Empty: none.
+  std::string user_refusal = {}; ///< From `local_users::refusal`. A credentials file takes precedence.
 };
 
 struct auth_result {
@@ -61,9 +63,10 @@ public:
   /// holds open, and guarantee one second.
   static constexpr std::chrono::milliseconds reload_interval{200};
 
-  /// An error names the file and the line.
+  /// An error names the file and the line. Without `format`, no caller gets a `key_owner`.
   static failure_or<std::shared_ptr<access_control>> open(const security_config& config,
-                                                          std::shared_ptr<audit_trail> audit);
+                                                          std::shared_ptr<audit_trail> audit,
+                                                          std::shared_ptr<const cluster_format> format = {});
 
   /// Call for every request. Reloads the file if due. If it is invalid or hangs, the previous credentials stay in use.
   [[nodiscard]] auth_result identify(const presented_credentials& proof, clock::time_point now = clock::now());
@@ -90,11 +93,13 @@ private:
 
   access_control(const security_config& config, std::shared_ptr<audit_trail> audit);
   failure_or<done> read_file();
+  auth_result authenticate(const presented_credentials& proof, clock::time_point now);
   std::shared_ptr<const credential_table> current_table(clock::time_point now);
 
   const auth_mode mode_;
   const std::string file_;
   const std::shared_ptr<audit_trail> audit_;
+  std::shared_ptr<const cluster_format> format_;
   std::mutex mutex_;
   timed_reader<std::string> reader_;
   std::shared_ptr<const credential_table> table_; ///< Null without a file.

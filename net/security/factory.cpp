@@ -1,7 +1,9 @@
 #include "net/security/factory.hpp"
 
+#include "actors/common/security_problems.hpp"
 #include "net/log.hpp"
 #include "net/security/certificate.hpp"
+#include "net/security/credentials.hpp"
 #include "net/security/secrets.hpp"
 #include "net/security/tls_factory.hpp"
 
@@ -58,14 +60,13 @@ failure_or<done> add_secret(const security_config& config, const layer_endpoint&
     return secrets.error();
   secret_settings settings{site.purpose, site.self, site.cluster, secrets->first, secrets->accepted};
   out.layers = std::make_shared<secret_factory>(std::move(settings), site.where, std::move(out.layers));
-  out.warnings.insert(out.warnings.end(), secrets->warnings.begin(), secrets->warnings.end());
   return done{};
 }
 
 bool needs_tls(const security_config& config, const layer_endpoint& site) {
   auto is_remote = !is_loopback(site.where.host);
   return config.mode == auth_mode::mutual_tls
-         || config.require_tls.value_or(config.mode != auth_mode::disabled && is_remote);
+         || config.require_tls.value_or((config.mode != auth_mode::disabled || site.sends_token) && is_remote);
 }
 
 failure_or<done> add_tls(const security_config& config, const layer_endpoint& site, protection& out) {
@@ -100,6 +101,10 @@ failure_or<protection> make_layer_factory(const security_config& config, const l
   if (config.mode == auth_mode::shared_secret)
     if (auto good = add_secret(config, site, out); !good)
       return good.error();
+  auto users = site.listens ? local_users::of(config) : std::shared_ptr<const local_users>{};
+  if (!users)
+    return users.error();
+  out.users = *std::move(users);
   out.description = out.layers ? out.layers->describe() : "no authentication or encryption";
   if (is_exposed)
     out.warnings.emplace_back("any process that reaches " + to_string(site.where)
@@ -114,3 +119,23 @@ void log_protection(const protection& chosen, const std::string& port) {
 }
 
 } // namespace kommander::net
+
+namespace kommander {
+
+std::vector<failure> security_problems(const raft_config& config) {
+  const auto& security = config.security;
+  std::vector<failure> found;
+  auto check = [&found](const auto& result) {
+    if (!result)
+      found.push_back(result.error());
+  };
+  check(net::local_users::of(security));
+  check(net::access_control::open(security, std::make_shared<audit_trail>()));
+  if (security.mode == auth_mode::shared_secret)
+    check(net::load_secrets(security));
+  if (security.mode == auth_mode::shared_secret && config.client_port != 0)
+    check(net::load_client_secrets(security));
+  return found;
+}
+
+} // namespace kommander

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kommander/config.hpp"
+#include "net/security/local_users.hpp"
 #include "net/security/secret_layer.hpp"
 
 namespace kommander::net {
@@ -16,12 +17,14 @@ struct layer_endpoint {
   std::string cluster;
   endpoint where;      ///< The port's local address, or the address that a client dials.
   bool listens = true; ///< False for a client.
+  bool sends_token = false;
 };
 
 struct protection {
-  layer_factory_ptr layers;          ///< Null: no protection.
-  std::string description;           ///< One line for the log.
-  std::vector<std::string> warnings; ///< For the administrator, one sentence each.
+  layer_factory_ptr layers;                 ///< Null: no protection.
+  std::string description;                  ///< One line for the log.
+  std::vector<std::string> warnings;        ///< For the administrator, one sentence each.
+  std::shared_ptr<const local_users> users; ///< Set for a port that admits only some users of this machine.
 };
 
 /// An error names the wrong setting or file, and the remedy. Listening beyond loopback without authentication is an

@@ -1,7 +1,8 @@
 #include "net/security/secrets.hpp"
 
 #include <cstdlib>
-#include <fstream>
+
+#include "kommander/text_input.hpp"
 
 namespace kommander::net {
 
@@ -14,6 +15,11 @@ failure_or<std::string> check_secret_length(std::string secret, const std::strin
   if (secret.find_first_not_of(whitespace) == std::string::npos)
     return invalid_argument(setting + " is blank, but a secret needs at least " + std::to_string(secret_bytes_min)
                             + " bytes");
+  if (secret.size() < secret_bytes_min)
+    return invalid_argument(setting + " has only " + std::to_string(secret.size())
+                            + " bytes, and can be guessed from one recorded handshake: rotate to at least "
+                            + std::to_string(secret_bytes_min)
+                            + " random bytes, for example from openssl rand -hex 32");
   if (secret.size() > secret_bytes_max)
     return invalid_argument(setting + " has " + std::to_string(secret.size()) + " bytes, but a secret has at most "
                             + std::to_string(secret_bytes_max));
@@ -21,14 +27,11 @@ failure_or<std::string> check_secret_length(std::string secret, const std::strin
 }
 
 failure_or<std::string> read_file(const std::string& path, const std::string& setting) {
-  std::ifstream file{path, std::ios::binary};
-  std::string line(secret_bytes_max + 2, '\0');
-  if (!file.is_open() || (!file.read(line.data(), static_cast<std::streamsize>(line.size())) && !file.eof()))
-    return invalid_argument(setting + " names \"" + path + "\", which cannot be read");
-  line.resize(static_cast<std::size_t>(file.gcount()));
-  line = line.substr(0, line.find('\n'));
-  line.resize(line.find_last_not_of(whitespace) + 1); // npos + 1 is zero
-  return check_secret_length(std::move(line), setting + " \"" + path + "\"");
+  auto subject = setting + " \"" + path + "\"";
+  auto line = read_first_line(path);
+  if (!line)
+    return invalid_argument(subject + " " + line.error().message);
+  return check_secret_length(line->substr(0, line->find_last_not_of(whitespace) + 1), subject); // npos + 1 is zero
 }
 
 failure_or<std::string> read_secret_from_env(const std::string& name, const std::string& setting) {
@@ -36,14 +39,6 @@ failure_or<std::string> read_secret_from_env(const std::string& name, const std:
   if (value == nullptr)
     return invalid_argument(setting + " names " + name + ", but the environment has no such variable");
   return check_secret_length(value, setting + " " + name);
-}
-
-void warn_if_short(const std::string& secret, const std::string& which, shared_secrets& out) {
-  if (!secret.empty() && secret.size() < secret_bytes_min)
-    out.warnings.push_back("the " + which + " has only " + std::to_string(secret.size())
-                           + " bytes, and can be guessed from one recorded handshake. Use at least "
-                           + std::to_string(secret_bytes_min)
-                           + " random bytes, for example from: openssl rand -hex 32");
 }
 
 failure_or<std::string> load_primary_secret(const security_config& config) {
@@ -87,34 +82,24 @@ failure_or<shared_secrets> load_secrets(const security_config& config) {
   auto accepted = load_optional_secret("accepted_secret", config.accepted_secret, config.accepted_secret_file);
   if (!accepted)
     return accepted.error();
-  shared_secrets found{*std::move(first), *std::move(accepted), {}};
-  warn_if_short(found.first, "shared secret", found);
-  warn_if_short(found.accepted, "second accepted secret", found);
-  return found;
+  return shared_secrets{*std::move(first), *std::move(accepted)};
 }
 
 failure_or<shared_secrets> load_client_secrets(const security_config& config) {
-  auto nodes = load_secrets(config);
-  if (!nodes)
-    return nodes;
   auto first = load_optional_secret("client_secret", config.client_secret, config.client_secret_file);
   if (!first)
     return first.error();
+  if (first->empty())
+    return invalid_argument("client_secret_file is not set, so clients would hold the nodes' secret, and could act as "
+                            "nodes: give them a secret of their own, as net/security.md shows");
   auto accepted =
     load_optional_secret("accepted_client_secret", config.accepted_client_secret, config.accepted_client_secret_file);
   if (!accepted)
     return accepted.error();
-  if (first->empty() && !accepted->empty())
-    return invalid_argument(
-      "accepted_client_secret is set, but client_secret is not: set client_secret, or remove accepted_client_secret");
-  if (first->empty())
-    return nodes;
-  shared_secrets found{*std::move(first), *std::move(accepted), {}};
-  if (reuses_node_secret(found, *nodes))
+  shared_secrets found{*std::move(first), *std::move(accepted)};
+  if (auto nodes = load_secrets(config); nodes && reuses_node_secret(found, *nodes))
     return invalid_argument(
       "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
-  warn_if_short(found.first, "client secret", found);
-  warn_if_short(found.accepted, "second accepted client secret", found);
   return found;
 }
 

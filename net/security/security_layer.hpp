@@ -44,6 +44,9 @@ public:
   /// Encodes `plain` and appends it to `out`. Only while the layer is open.
   virtual failure_or<done> send(std::span<const char> plain, layer_bytes& out) = 0;
 
+  /// Appends the bytes that tell the peer that all data have been sent, if the protocol has any.
+  virtual void finish(layer_bytes&) {}
+
   /// True once the peer is authenticated.
   [[nodiscard]] virtual bool is_open() const noexcept = 0;
 

@@ -1,4 +1,5 @@
 #include "net/security/tls_context.hpp"
+#include "kommander/text_input.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -57,11 +58,10 @@ failure_or<done> read_password(const security_config& settings, std::string& out
     return done{};
   if (!out.empty())
     return invalid_argument("private_key_password and private_key_password_file: both are set; set only one of them");
-  if (auto good = read_file("private_key_password_file", file, out); !good)
-    return good;
-  out.resize(std::min(out.size(), out.find_first_of("\r\n")));
-  if (out.empty())
-    return bad_file("private_key_password_file", file, "has no password in its first line");
+  auto line = read_first_line(file);
+  if (!line)
+    return bad_file("private_key_password_file", file, line.error().message);
+  out = *std::move(line);
   return done{};
 }
 

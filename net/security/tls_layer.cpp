@@ -158,6 +158,14 @@ failure_or<done> tls_layer::send(std::span<const char> plain, layer_bytes& out) 
   });
 }
 
+void tls_layer::finish(layer_bytes& out) {
+  std::ignore = guarded(out, [this]() -> failure_or<done> {
+    if (open_)
+      SSL_shutdown(ssl_.get());
+    return done{};
+  });
+}
+
 const layer_peer& tls_layer::peer() const noexcept {
   static const layer_peer unknown;
   return open_ ? verifier_.peer() : unknown;

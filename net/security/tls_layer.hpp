@@ -28,6 +28,8 @@ public:
 
   failure_or<done> send(std::span<const char> plain, layer_bytes& out) override;
 
+  void finish(layer_bytes& out) override;
+
   [[nodiscard]] bool is_open() const noexcept override {
     return open_;
   }

@@ -185,6 +185,14 @@ CAF_TEST(a node does not start with one of its settings in the CAF configuration
   CAF_CHECK(rejection_of(block("auth_modes = 1")).find("the closest match is auth-mode") != std::string::npos);
 }
 
+CAF_TEST(a node does not start with a setting that CAF would ignore) {
+  if (cafx::major_version > 0) // its groups have other names, and it converts values
+    return;
+  CAF_CHECK_EQUAL(rejection_of("\xEF\xBB\xBF" + block("max-threads = 2\r", "scheduler") + block("own = 1", "app")), "");
+  CAF_CHECK(rejection_of(block("max-thread = 2", "scheduler")).contains("write scheduler.max-threads"));
+  CAF_CHECK(rejection_of(block("max-threads = \"2\"", "scheduler")).contains("has the wrong type"));
+}
+
 CAF_TEST(a node does not start if its configuration file is a directory) {
   test::temporary_directory directory;
   app_config config;

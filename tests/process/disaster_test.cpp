@@ -185,7 +185,7 @@ std::int64_t restored_total(std::size_t nodes, const std::string& block, const s
 // -- the store --------------------------------------------------------------------------------------------------------
 
 cluster_options store_nodes(std::size_t count, std::vector<std::string> arguments = {}) {
-  arguments.emplace_back("--disk-stall-timeout=30000");
+  arguments.emplace_back("--disk-stall-timeout=30000ms");
   return {.nodes = count, .arguments = std::move(arguments), .serves_store = true, .serves_http = true};
 }
 

@@ -63,7 +63,7 @@ CAF_TEST(a server joins through a member that it resolves by name) {
   check_joins({.partitions = 2}, [](cluster& servers) {
     auto member = servers.raft_address(1);
     return std::vector<std::string>{"--discovery=dns", "--discovery-name=" + member.host,
-                                    "--discovery-port=" + std::to_string(member.port), "--discovery-interval=200"};
+                                    "--discovery-port=" + std::to_string(member.port), "--discovery-interval=200ms"};
   });
 }
 
@@ -73,7 +73,7 @@ CAF_TEST(a server joins through a member that it discovers by multicast) {
   auto group = own_group();
   cluster_options options{.partitions = 2};
   options.arguments = {"--discovery=multicast", "--discovery-group=" + group.group,
-                       "--discovery-port=" + std::to_string(group.port), "--discovery-interval=200"};
+                       "--discovery-port=" + std::to_string(group.port), "--discovery-interval=200ms"};
   check_joins(options, [](cluster&) {
     return std::vector<std::string>{"--raft-nodeid=0"}; // an option without a name
   });

@@ -40,7 +40,7 @@ void restart(cluster& servers, client& user, std::size_t node) {
 
 CAF_TEST(a clone of a running member is rejected and the member keeps its place) {
   cluster_options options{.partitions = 2};
-  options.arguments = {"--start-record-interval=300", "--log-level=debug"};
+  options.arguments = {"--start-record-interval=300ms", "--log-level=debug"};
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);

@@ -40,7 +40,7 @@ bool await_full_groups(cluster& servers, client& user) {
 
 CAF_TEST(a killed server is removed and joins again by itself when it returns and votes) {
   cluster_options options{.partitions = 2};
-  options.arguments = {"--dead-member-eviction-grace=1000", "--eviction-voters-min=2"};
+  options.arguments = {"--dead-member-eviction-grace=1000ms", "--eviction-voters-min=2"};
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
@@ -69,7 +69,7 @@ CAF_TEST(a killed server is removed and joins again by itself when it returns an
 
 CAF_TEST(a stopped server is removed and joins again when it continues) {
   cluster_options options{.partitions = 1};
-  options.arguments = {"--dead-member-eviction-grace=1000", "--eviction-voters-min=2"};
+  options.arguments = {"--dead-member-eviction-grace=1000ms", "--eviction-voters-min=2"};
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);

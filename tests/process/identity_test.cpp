@@ -12,7 +12,7 @@ using namespace process_test;
 namespace {
 
 /// A lost disk is replaced when the failure detector has declared it dead. The first test waits for the default time.
-const cluster_options several_losses{.partitions = 2, .arguments = {"--suspicion-timeout=2000"}};
+const cluster_options several_losses{.partitions = 2, .arguments = {"--suspicion-timeout=2000ms"}};
 
 } // namespace
 

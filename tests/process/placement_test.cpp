@@ -25,7 +25,7 @@ std::map<std::uint64_t, std::set<std::size_t>> hosts(cluster& servers, client& u
 
 CAF_TEST(the replicas of a killed server move to others and vote there) {
   cluster_options options{.nodes = 4, .partitions = 4};
-  options.arguments = {"--replication-factor=3", "--dead-member-eviction-grace=8000"}; // much longer than a restart
+  options.arguments = {"--replication-factor=3", "--dead-member-eviction-grace=8000ms"}; // much longer than a restart
   with_cluster(options, [](cluster& servers, client& user) {
     const auto before = hosts(servers, user);
     CAF_CHECK_EQUAL(before.size(), servers.options().partitions);

@@ -5,6 +5,7 @@
 
 #include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::net {
 
@@ -35,12 +36,9 @@ nlohmann::json parsed(std::string_view text) {
                       + " values, and lists only of strings");
     return true;
   };
-  try {
-    return nlohmann::json::parse(text, limit);
-  } catch (const nlohmann::json::exception& e) {
-    auto reason = std::string{e.what()};
-    throw bad_input("the body is not valid JSON: " + reason.substr(reason.find("] ") + 2)); // strip nlohmann's error id
-  }
+  if (auto valid = check_json(text); !valid)
+    throw bad_input(valid.error().message);
+  return nlohmann::json::parse(text, limit);
 }
 
 } // namespace

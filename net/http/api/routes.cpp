@@ -122,6 +122,7 @@ served_route to_served_route(const builtin_route& builtin, const http_services* 
     route.body_bytes_max = positions_bytes_max;
   route.is_audited = builtin.kind == handler_kind::copy && !builtin.is_periodic;
   route.allows_backup = builtin.allows_backup;
+  route.lists_headers = true;
   auto pool = [kind = builtin.kind, services](const http_request& request) {
     return pool_for(services->pools, kind, request);
   };

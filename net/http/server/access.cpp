@@ -18,36 +18,47 @@ std::string parse_host(const std::string& header) {
   return header.substr(0, header.rfind(':'));
 }
 
+/// DNS rebinding: another site can point its name at this node's address, but its requests still carry that name.
+bool is_own_name(const std::string& host, const access_rules& rules) {
+  auto matches = [&](const std::string& name) { return ::strcasecmp(name.c_str(), host.c_str()) == 0; };
+  return !rules.checks_host || is_numeric_address(host) || matches("localhost")
+         || std::ranges::any_of(rules.hosts, matches);
+}
+
 /// `Origin` holds the scheme and host of the requesting page. Browsers send it with every method except GET and HEAD,
-/// so the content type does not matter.
-bool is_cross_origin(const http_request& request) {
-  auto origin = header_of(request, "origin");
+/// so the content type does not matter. A proxy may have replaced `Host`, so the browser's own verdict comes first.
+bool is_cross_origin(const http_request& request, const access_rules& rules) {
   auto site = header_of(request, "sec-fetch-site");
-  auto host = origin.find("://");
-  if (!origin.empty() && (host == std::string::npos || origin.substr(host + 3) != header_of(request, "host")))
+  if (!site.empty() && site != "same-origin" && site != "none")
     return true;
-  return !site.empty() && site != "same-origin" && site != "none";
+  auto origin = header_of(request, "origin");
+  auto scheme_end = origin.find("://");
+  if (origin.empty() || scheme_end == std::string::npos)
+    return !origin.empty();
+  auto host = origin.substr(scheme_end + 3);
+  return host != header_of(request, "host") && !(site == "same-origin" && is_own_name(parse_host(host), rules));
 }
 
 std::optional<http_failure> check_origin(const http_request& request, const access_rules& rules) {
-  // DNS rebinding: another site can point its name at this node's address, but its requests still carry that name.
   auto host = parse_host(header_of(request, "host"));
-  auto matches = [&](const std::string& name) { return ::strcasecmp(name.c_str(), host.c_str()) == 0; };
-  if (rules.checks_host && !is_numeric_address(host) && !matches("localhost")
-      && std::ranges::none_of(rules.hosts, matches))
+  if (!is_own_name(host, rules))
     return bad_input("the host \"" + host
                        + "\" is not a name of this node: use its address, or set advertised_host to this name",
                      421);
-  if (is_cross_origin(request))
-    return bad_input("the request comes from a web page of another site, which must not use this node", 403);
+  if (is_cross_origin(request, rules))
+    return bad_input("the request comes from a web page of another site, which must not use this node. If it is this "
+                     "node's page behind a proxy, let the proxy pass on the header Host",
+                     403);
   return std::nullopt;
 }
 
 std::string bearer_token_proof(const http_request& request) {
-  constexpr std::string_view scheme = "Bearer ";
+  const std::string scheme = "Bearer ";
   auto authorization = header_of(request, "authorization");
-  return authorization.starts_with(scheme) ? proof_of_token(std::string_view{authorization}.substr(scheme.size()))
-                                           : std::string{};
+  auto token = authorization.find_first_not_of(' ', scheme.size());
+  if (::strncasecmp(authorization.c_str(), scheme.c_str(), scheme.size()) != 0 || token == std::string::npos)
+    return {};
+  return proof_of_token(std::string_view{authorization}.substr(token));
 }
 
 /// Omits the query string unless the route has accepted it, because a client might put its token there.
@@ -95,8 +106,9 @@ void check_access(request_head& head, const http_route& route, const access_rule
     auto reason = is_known ? missing_permission(found.sender, route.permission, route.checks_keys, route.checks_actors)
                            : found.problem;
     if (!reason.empty())
-      rejected = is_known ? bad_input(reason, 403)
-                          : bad_input(reason + ": send a valid token as Authorization: Bearer TOKEN", 401);
+      rejected = is_known || !proof.user_refusal.empty()
+                   ? bad_input(reason, 403)
+                   : bad_input(reason + ": send a valid token as Authorization: Bearer TOKEN", 401);
   }
   if (rejected) {
     audit_rejection(rejected->reason);

@@ -281,12 +281,14 @@ private:
   bool is_still_authorized(clock::time_point now);
   void reject(const http_failure& cause);
   void end_exchange();
+  void send_close_notify();
   void write_socket();
   void after_response();
   void start_lingering_close();
 
   asio_port& port_;
   tcp::socket socket_;
+  std::string user_refusal_;
   layer_ptr tls_;
   std::size_t tls_bytes_ = 0;                 ///< Memory used by the handshake.
   clock::time_point auth_checked_at_ = since; ///< Time of the last credential check.
@@ -490,7 +492,8 @@ connection::connection(asio_port& port, tcp::socket socket, const sockaddr_stora
   : address{address_of(peer)},
     host{host_of(peer)},
     port_{port},
-    socket_{std::move(socket)} {
+    socket_{std::move(socket)},
+    user_refusal_{port.parts.users ? port.parts.users->refusal(socket_.native_handle()) : std::string{}} {
   // nop
 }
 
@@ -631,6 +634,8 @@ void connection::resume() {
 void connection::close() {
   if (stage == phase::closed)
     return;
+  if (stage == phase::head && is_idle() && out.is_empty())
+    send_close_notify();
   end_exchange();
   enter(phase::closed);
   error_code ignored;
@@ -725,7 +730,7 @@ bool connection::read_head() {
     return false;
   request_->head_bytes = before - input_.size();
   request_->head = std::move(*head);
-  request_->admitted = port_.parts.admit(request_->head, {host, tls_ ? tls_->peer() : layer_peer{}});
+  request_->admitted = port_.parts.admit(request_->head, {host, tls_ ? tls_->peer() : layer_peer{}, {}, user_refusal_});
   auto needed = request_->admitted.route->permission;
   request_->client = consumer_of(request_->head.request.sender, needed);
   if (needed != access_level::none && !(quota && quota->slot.covers(request_->client))) {
@@ -902,6 +907,15 @@ void connection::end_exchange() {
     port_.run_callback(std::move(closed));
 }
 
+/// Tells a TLS client that no attacker has cut the connection short. It fits into the socket unless the client has stalled.
+void connection::send_close_notify() {
+  layer_bytes last;
+  if (tls_)
+    tls_->finish(last);
+  if (error_code ignored; !last.empty())
+    socket_.write_some(asio::buffer(last), ignored);
+}
+
 void connection::start_lingering_close() {
   end_exchange();
   enter(phase::lingering);
@@ -917,8 +931,10 @@ void connection::start_lingering_close() {
 
 void connection::after_response() {
   auto keep_alive = std::exchange(request_, nullptr)->head.framing.keep_alive;
-  if (!keep_alive || (has_eof_ && input_.empty()))
+  if (!keep_alive || (has_eof_ && input_.empty())) {
+    send_close_notify();
     return start_lingering_close();
+  }
   enter(phase::head);
   input_.shrink_to_fit();
   port_.touch(*this);

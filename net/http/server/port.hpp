@@ -13,6 +13,7 @@
 #include "kommander/http.hpp"
 #include "net/http/server/access.hpp"
 #include "net/http/server/wire.hpp"
+#include "net/security/local_users.hpp"
 #include "net/security/security_layer.hpp"
 
 namespace kommander::net {
@@ -39,8 +40,9 @@ struct admission {
 };
 
 struct port_parts {
-  int socket = -1;       ///< Non-blocking listening socket. The port closes it.
-  layer_factory_ptr tls; ///< Null: without TLS.
+  int socket = -1;                          ///< Non-blocking listening socket. The port closes it.
+  layer_factory_ptr tls;                    ///< Null: without TLS.
+  std::shared_ptr<const local_users> users; ///< Null: any user of this machine may connect.
   /// Fills in the request's path, query and sender. Runs on the I/O thread. Throws `problem`.
   std::function<admission(request_head& head, presented_credentials proof)> admit;
   std::function<void(const std::string&)> warn; ///< Logs a line, from any thread of the port.

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include <strings.h>
+
 #include <nlohmann/json.hpp>
 
 namespace kommander::net {
@@ -94,6 +96,20 @@ std::map<std::string, std::string> parse_query_string(std::string_view target,
 }
 
 // -- routes -----------------------------------------------------------------------------------------------------------
+
+/// Returns the headers, in lower case, that the route would ignore, so that a write takes effect against its sender's intent.
+string_list refused_headers(const http_route& route, const description& parameters) {
+  if (!route.lists_headers || route.method == "GET")
+    return {};
+  string_list refused{"if-match", "if-none-match", "if-unmodified-since"};
+  if (route.permission >= access_level::write) // a read is safe to repeat anyway
+    refused.emplace_back("idempotency-key");
+  for (const auto& each : parameters)
+    std::erase_if(refused, [&, name = each.at("name").get<std::string>()](const std::string& header) {
+      return each.at("in") == "header" && ::strcasecmp(name.c_str(), header.c_str()) == 0;
+    });
+  return refused;
+}
 
 struct parsed_path {
   string_list parts;
@@ -223,7 +239,7 @@ failure_or<route_table> route_table::make(std::vector<served_route> routes, cons
         throw std::invalid_argument{"the library or another route has this method and path: choose another path"};
       auto operation = describe(route, path);
       check_references(operation, document);
-      row next{{}, std::move(path.parts), {}};
+      row next{{}, std::move(path.parts), {}, refused_headers(route, operation["parameters"])};
       for (const auto& x : operation["parameters"])
         if (x.at("in") == "query")
           next.parameters[x.at("name").get<std::string>()] =
@@ -271,6 +287,11 @@ admission route_table::admit(request_head& head, const access_rules& rules, pres
   check_body_size(head.body_bytes, served.route.body_bytes_max);
   if (served.needs_json && !header_of(head.request, "content-type").starts_with("application/json"))
     throw bad_input("the body must be JSON: send Content-Type: application/json", 415);
+  for (const auto& name : found.refused_headers)
+    if (head.request.headers.contains(name))
+      throw bad_input(
+        "this request cannot have the header " + name
+        + ", because it would have no effect: remove it. /openapi.json has the fields for conditions and retries");
   head.request.query = parse_query_string(head.target, found.parameters);
   return {&served.route, served.pool ? served.pool(head.request) : nullptr,
           std::make_shared<admitted_request>(rules.control, std::move(proof), head, needs_audit(served.route),

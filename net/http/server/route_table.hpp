@@ -37,6 +37,7 @@ private:
     served_route served;
     std::vector<std::string> parts;         ///< Path segments. "{}" matches one segment, "{...}" the rest.
     std::map<std::string, bool> parameters; ///< Query parameters. True for an array, which may appear several times.
+    std::vector<std::string> refused_headers;
   };
 
   const row& find(request_head& head) const;

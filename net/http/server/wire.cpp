@@ -80,8 +80,6 @@ void read_request_line(const beast_parser::value_type& from, request_head& to) {
     throw bad_input("the target has " + std::to_string(to.target.size()) + " bytes, and at most "
                       + std::to_string(target_bytes_max) + " are allowed",
                     414);
-  if (!to.target.starts_with('/') || to.target.contains('#'))
-    throw bad_input("the target must begin with / and have no #");
   to.framing = {to.request.method != "HEAD", from.version() == 11, from.keep_alive()};
 }
 
@@ -94,6 +92,19 @@ void read_headers(const beast_parser::value_type& from, request_head& to) {
   }
   if (to.framing.supports_chunked && !to.request.headers.contains("host"))
     throw bad_input("the header Host is missing");
+}
+
+/// Reduces "http://host/path" to its path. Its host takes the place of the header (RFC 9112, section 3.2.2).
+void read_target(request_head& to) {
+  auto scheme = to_lower_case({to.target.data(), std::min(to.target.find("://"), to.target.size())});
+  if ((scheme == "http" || scheme == "https") && scheme.size() < to.target.size()) {
+    auto host = scheme.size() + 3;
+    auto path = std::min(to.target.find_first_of("/?#", host), to.target.size());
+    to.request.headers["host"] = to.target.substr(host, path - host);
+    to.target.replace(0, path, to.target[path] == '/' ? "" : "/");
+  }
+  if (!to.target.starts_with('/') || to.target.contains('#'))
+    throw bad_input("the target must begin with / and have no #");
 }
 
 void read_framing(const beast_parser& from, request_head& to) {
@@ -152,6 +163,7 @@ std::optional<request_head> request_reader::read_head(std::string& input) {
   request_head result;
   read_request_line(parser_->get(), result);
   read_headers(parser_->get(), result);
+  read_target(result);
   read_framing(*parser_, result);
   parser_->get().clear();
   parser_->eager(true);
@@ -213,6 +225,8 @@ std::string serialize_head(const http_response& response, const response_framing
   fields.set("X-Content-Type-Options", "nosniff");
   fields.set("Referrer-Policy", "no-referrer");
   fields.set("Cross-Origin-Resource-Policy", "same-origin");
+  if (is_stream)
+    fields.set("X-Accel-Buffering", "no"); // or nginx would hold events back until its buffer is full
   if (has_content && !response.type.empty())
     fields.set(http::field::content_type, response.type);
   for (const auto& header : response.headers)

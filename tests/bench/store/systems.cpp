@@ -120,10 +120,10 @@ private:
     test::write_text(directory_.path + "/secret", bench_secret);
     auto credentials =
       test::write_credentials(directory_.path + "/credentials", test::credential_line("bench", "administer", token()));
-    all.insert(all.end(),
-               {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + directory_.path + "/secret",
-                "--credentials-file=" + credentials, "--require-tls=true", "--certificate=" + files.certificate_file,
-                "--private-key=" + files.private_key_file, "--ca-file=" + files.ca_file});
+    all.insert(all.end(), {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + directory_.path + "/secret",
+                           "--client-secret=client-" + bench_secret, "--credentials-file=" + credentials,
+                           "--require-tls=true", "--certificate=" + files.certificate_file,
+                           "--private-key=" + files.private_key_file, "--ca-file=" + files.ca_file});
     return all;
   }
 

@@ -9,6 +9,7 @@
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/small_disk.hpp"
 #include "tests/process/harness/test.hpp"
+#include "tests/support/skip.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -253,11 +254,12 @@ CAF_TEST(a program with a pin or with CAs does not talk to a node without TLS) {
 
 CAF_TEST(nodes with a secret accept only programs that know it) {
   temporary_directory files;
-  const std::string secret = "this is the secret of the nodes.";
+  const std::string secret = "this is the secret of the clients.";
   std::ofstream{files / "secret"} << secret << '\n';
   cluster_options options{.partitions = 1};
   options.security = [&](std::size_t) -> std::vector<std::string> {
-    return {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + (files / "secret")};
+    return {"--node-auth-mode=shared-secret", "--shared-secret=" + std::string(32, 'n'),
+            "--client-secret-file=" + (files / "secret")};
   };
   options.clients.security.mode = kommander::auth_mode::shared_secret;
   options.clients.security.shared_secret = secret;
@@ -340,17 +342,19 @@ CAF_TEST(status names an initial member that is missing or has another list) {
 
 CAF_TEST(status names an initial member with another secret) {
   temporary_directory files;
+  std::ofstream{files / "clients"} << std::string(32, 'c');
   cluster_options options{.nodes = 2, .partitions = 1};
   options.security = [&](std::size_t node) -> std::vector<std::string> {
     auto file = files / std::to_string(node);
     std::ofstream{file} << "this is the secret of only node " << node << '\n';
-    return {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + file};
+    return {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + file,
+            "--client-secret-file=" + (files / "clients")};
   };
   cluster servers{options};
   servers.start_all();
   CAF_CHECK(is_rejected_with(servers,
                              "n2 runs, but has no connection to n1: it closed the connection during authentication",
-                             {"--client-secret-file=" + (files / "0"), "--cluster-id=" + options.cluster_id}));
+                             {"--client-secret-file=" + (files / "clients"), "--cluster-id=" + options.cluster_id}));
 }
 
 CAF_TEST(events and entries are printed line by line) {
@@ -368,6 +372,22 @@ CAF_TEST(events and entries are printed line by line) {
     output_of(servers, {"backup", "create", servers.scratch() / "backup"});
     CAF_CHECK(std::filesystem::status(servers.scratch() / "backup").permissions() == std::filesystem::perms::owner_all);
   });
+}
+
+CAF_TEST(commands over HTTP reach a node whose IPv6 address has letters) {
+  if (kommander::test::skipped(std::filesystem::exists("/proc/net/if_inet6") ? "" : "this machine has no IPv6"))
+    return;
+  const std::string host = "::ffff:7f00:1"; // 127.0.0.1
+  kommander::test::temporary_directory files;
+  auto client_port = std::to_string(next_port());
+  kommander::test::child server{
+    {.arguments = {server_path(), "--host=" + host, "--port=" + std::to_string(next_port()),
+                   "--client-port=" + client_port, "--http-port=" + std::to_string(next_port()),
+                   "--data-dir=" + files / "data", "--allow-unauthenticated-cluster"},
+     .output = files / "log"}};
+  CAF_CHECK(eventually([&] {
+    return run_program(files, {ctl_path(), "--node=[" + host + "]:" + client_port, "events", "--count=1"}).end == done;
+  }));
 }
 
 CAF_TEST(a member with an empty disk does not count for a majority until it has returned) {

@@ -225,9 +225,10 @@ CAF_TEST(one member list serves all nodes through growth and lost disks) {
   const words first{"n1", "n2", "n3"}, later{"n4", "n5"};
   tool({"init", directory, "--secret", "n1@" + host, "n2@" + host, "n3@" + host, "n4@" + host, "n5@" + host});
   const auto three = "n1@" + host + ":4000,n2@" + host + ":4001,n3@" + host + ":4002";
-  words shared{"--heartbeat-interval=100",    "--check-leader-interval=50", "--start-election-timeout=500",
-               "--end-election-timeout=1000", "--initial-partitions=1",     "--learner-promotion-stable-window=200",
-               "--suspicion-timeout=1500",    "--initial-members=" + three};
+  words shared{"--heartbeat-interval=100ms",     "--check-leader-interval=50ms",
+               "--start-election-timeout=500ms", "--end-election-timeout=1000ms",
+               "--initial-partitions=1",         "--learner-promotion-stable-window=200ms",
+               "--suspicion-timeout=1500ms",     "--initial-members=" + three};
   enum class disk { kept, lost };
   auto restart = [&](const words& nodes, disk data, const std::string& line) {
     for (const auto& node : nodes) {

@@ -65,6 +65,14 @@ struct diaries : durable_test_node {
     std::ofstream{directory / "list"} << lines;
   }
 
+  void create(const std::vector<std::string>& names) {
+    for (const auto& name : names)
+      send<diary>(name, append{});
+  }
+
+  /// Turns the numbers on standard input into lines that may create an actor.
+  static constexpr const char* as_json = R"( | sed 's/.*/{"name": "&"}/' | )";
+
   /// Returns the texts of these actors, separated by commas.
   std::string texts_of(const std::vector<std::string>& names) {
     std::string all;
@@ -84,6 +92,7 @@ struct diaries : durable_test_node {
 
   /// Leaves a job in which "a" and "slow" are applied but have no recorded result, and "z" was never sent.
   void crash_a_job() {
+    create({"a", "slow", "z"});
     write_list("a\nslow\nz\n");
     auto process = start_until_gate("--from list --parallel 1", 1);
     CAF_CHECK(ends(1, "another process", send_all()));
@@ -111,7 +120,8 @@ CAF_TEST(all actors of a type get the message once even from a second job) {
   const std::vector<std::string> names{"\xff", "a/b", "..", "{odd", "line\nbreak"};
   for (const auto& name : names)
     send<diary>(name, append{"-"});
-  output_of("seq 1100 | " + send_all("--from -", "numbers")); // more than a page of names, and more than a batch
+  output_of(std::string{"seq 1100"} + as_json
+            + send_all("--from -", "numbers")); // more than a page of names, and more than a batch
   CAF_CHECK(ends(0, "1105 messages: 1105 applied", send_all()));
   CAF_CHECK_EQUAL(texts_of(names), "-x,-x,-x,-x,-x");
   CAF_CHECK_EQUAL(texts_of({"1", "999", "1100"}), "x,x,x");
@@ -119,7 +129,7 @@ CAF_TEST(all actors of a type get the message once even from a second job) {
 
 CAF_TEST(the lines of an actor keep their order through a suspension) {
   start<diary>();
-  std::string lines = "twice\r\n\n{\"name\": \"twice\"}\n";
+  std::string lines = "{\"name\":\"twice\"}\r\n\n{\"name\": \"twice\"}\n";
   for (const auto* text : {"1", "2", "bad", "3"})
     for (const auto* name : {"ann", "eve"})
       lines += fmt::format("{{\"name\": \"{}\", \"message\": {{\"text\": \"{}\"}}}}\n", name, text);
@@ -159,6 +169,7 @@ CAF_TEST(a message in doubt is not sent again once its key may have expired) {
 
 CAF_TEST(several requests are in flight and an interruption leaves none in doubt) {
   start<diary>();
+  create({"slow 1", "slow 2", "slow 3", "z"});
   write_list("slow 1\nslow 2\nslow 3\nz\n");
   auto process = start_until_gate("--from list --parallel 3", 3);
   process.signal(SIGTERM);
@@ -178,6 +189,7 @@ CAF_TEST(mistakes send nothing or stop early) {
   if (skipped(test::missing_program("sqlite3")))
     return;
   start<diary>();
+  create({"a"});
   const auto deep =
     R"({"name": "b", "message": {"text": )" + std::string(200'000, '[') + std::string(200'000, ']') + "}}";
   for (const auto* line : {"\"quoted\"", "{\"nmae\": \"b\"}", "{\"name\": \"b\", \"text\": \"x\"}", "{", "b\rc",
@@ -191,8 +203,9 @@ CAF_TEST(mistakes send nothing or stop early) {
   CAF_CHECK(ends(1, "not a database", send_all("", "list")));
   CAF_CHECK_EQUAL(texts_of({"a"}), "");
   CAF_CHECK(ends(1, "0 applied, 0 rejected, 0 unknown, 50 pending",
-                 "seq 50 | kommanderctl actor send-all diary apend --from - --job job --idempotency-key k -y "
-                 "--parallel 1 --max-failures 3"));
+                 std::string{"seq 50"} + as_json
+                   + "kommanderctl actor send-all diary apend --from - --job job --idempotency-key k -y "
+                     "--parallel 1 --max-failures 3"));
   CAF_CHECK(ends(2, "sends apend", send_all()));
   output_of("echo a | " + send_all("--from -", "restored"));
   select("restored", "UPDATE job SET cluster = 'ab12'");
@@ -202,13 +215,55 @@ CAF_TEST(mistakes send nothing or stop early) {
 CAF_TEST(an incomplete or changed list does not end as a success) {
   start<diary>();
   CAF_CHECK(ends(2, "has no actors", "true | " + send_all("--from -")));
+  create({"a", "c"});
+  CAF_CHECK(ends(2, "broken off", "printf 'c\\na' | " + send_all("--from -")));
+  CAF_CHECK(ends(2, "has failed", R"(printf 'a\n{"error":"the list is incomplete"}\n' | )" + send_all("--from -")));
   write_list("a\n{\"name\": \"\\ufeffb\"}\n");
   CAF_CHECK(ends(0, "2 applied", send_all("--from list")));
   CAF_CHECK(ends(0, "2 applied", send_all("--from list")));
   write_list("a\nc\n");
   CAF_CHECK(ends(2, "omit --from", send_all("--from list")));
-  CAF_CHECK(ends(0, "2 applied", "kommanderctl actor list diary | " + send_all("--from -", "listed")));
+  CAF_CHECK(ends(0, "3 applied", "kommanderctl actor list diary | " + send_all("--from -", "listed")));
   CAF_CHECK(ends(3, "output is incomplete", "(kommanderctl actor list diary > /dev/full)"));
+}
+
+CAF_TEST(a list as people save it reaches its actors or nobody) {
+  start<diary>();
+  create({"ann", "bob"});
+  const std::pair<std::string, const char*> mistakes[] = {
+    {"ann \nbob\n", "line 1"},
+    {"ann\nbob,\n", "line 2"},
+    {"[\"ann\",\"bob\"]\n", "array"},
+    {"# refunds\nann\n", "comment"},
+    {"ann\nZo\xeb\n", "UTF-8"},
+    {"ann\n{\"name\": \"bob\", \"message\": {}}\n", "one format"},
+    {R"({"name": "ann", "message": {"text": "a", "text": "b"}})", "twice"}};
+  for (const auto& [lines, cause] : mistakes) {
+    write_list(lines);
+    CAF_CHECK(ends(2, cause, send_all("--from list")));
+  }
+  write_list("\xef\xbb\xbf"
+             "ann\r\rbob");
+  CAF_CHECK(ends(0, "2 applied", send_all("--from list")));
+  CAF_CHECK_EQUAL(texts_of({"ann", "bob"}), "x,x");
+  CAF_CHECK_EQUAL(output_of("kommanderctl actor list diary"), "ann\nbob");
+}
+
+CAF_TEST(a repair with an empty input or a key that a header cannot carry changes nothing) {
+  start<diary>();
+  CAF_CHECK(ends(2, "is empty", "true | kommanderctl actor set diary ann - --if-version 0 -y"));
+  CAF_CHECK(ends(2, "line break", "kommanderctl actor send diary ann append --idempotency-key 'a\nb'"));
+  CAF_CHECK_EQUAL(output_of("kommanderctl actor list diary"), "");
+}
+
+CAF_TEST(a broken connection ends no command but a reader that leaves does) {
+  start<diary>();
+  child process{{{"/bin/sh", "-c", script_of("exec kommanderctl events")}, directory / "output"}};
+  CAF_REQUIRE(test::eventually([&] { return contains(read_file(directory / "output"), "leader_changed"); }));
+  process.signal(SIGPIPE); // as after a write to a socket that the node has reset
+  process.signal(SIGTERM); // Linux delivers the lower number first
+  CAF_CHECK(process.await_end(timeout) != ending{.signal = SIGPIPE});
+  CAF_CHECK_EQUAL(output_of("{ sleep 1; kommanderctl events; } | true"), "");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -33,12 +33,12 @@ std::map<std::string, growth::step> current_phase_steps(Run run, growth::plan pl
 } // namespace
 
 CAF_TEST(a store splits by itself and keeps its data through two joins and a new disk and a restore) {
-  auto steps = current_phase_steps(growth::grow,
-                                   {.bytes = 24 * mebibyte,
-                                    .value_bytes = 8192,
-                                    .split_bytes = 2 * mebibyte,
-                                    .replication_factor = 3,
-                                    .arguments = {"--compact-every-bytes=262144", "--replica-balancer-interval=1000"}});
+  auto steps = current_phase_steps(
+    growth::grow, {.bytes = 24 * mebibyte,
+                   .value_bytes = 8192,
+                   .split_bytes = 2 * mebibyte,
+                   .replication_factor = 3,
+                   .arguments = {"--compact-every-bytes=262144", "--replica-balancer-interval=1000ms"}});
   CAF_CHECK(steps["restore"].partitions >= 12);
   CAF_CHECK_EQUAL(steps["fill"].last_failure + steps["last splits"].last_failure, "");
   CAF_CHECK(steps["replaced disk"].writes > 0);

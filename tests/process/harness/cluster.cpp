@@ -16,7 +16,7 @@ using kommander::raft_id;
 namespace {
 
 std::string text(std::chrono::milliseconds x) {
-  return std::to_string(x.count());
+  return std::to_string(x.count()) + "ms";
 }
 
 /// Nodes on one machine would agree on things that real nodes do not share: see "Separate machines" in tests/README.md.
@@ -156,12 +156,12 @@ std::vector<std::string> cluster::application_line(std::size_t node, const std::
                                   "--kommander.initial-partitions=" + std::to_string(options_.partitions),
                                   "--kommander.cluster-id=" + options_.cluster_id,
                                   "--kommander.data-dir=" + self.data_dir,
-                                  "--kommander.heartbeat-interval=" + text(options_.heartbeat) + "ms",
-                                  "--kommander.check-leader-interval=" + text(options_.heartbeat / 2) + "ms",
-                                  "--kommander.ping-interval=" + text(options_.election_min / 2) + "ms",
-                                  "--kommander.ping-timeout=" + text(options_.election_min / 4) + "ms",
-                                  "--kommander.start-election-timeout=" + text(options_.election_min) + "ms",
-                                  "--kommander.end-election-timeout=" + text(options_.election_max) + "ms"};
+                                  "--kommander.heartbeat-interval=" + text(options_.heartbeat),
+                                  "--kommander.check-leader-interval=" + text(options_.heartbeat / 2),
+                                  "--kommander.ping-interval=" + text(options_.election_min / 2),
+                                  "--kommander.ping-timeout=" + text(options_.election_min / 4),
+                                  "--kommander.start-election-timeout=" + text(options_.election_min),
+                                  "--kommander.end-election-timeout=" + text(options_.election_max)};
   result.insert(result.end(), options_.arguments.begin(), options_.arguments.end());
   return result;
 }

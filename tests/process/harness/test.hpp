@@ -68,7 +68,7 @@ inline cluster_options long_timeout_options(std::uint32_t partitions) {
   result.partitions = partitions;
   result.election_min = std::chrono::milliseconds{1500};
   result.election_max = std::chrono::milliseconds{3000};
-  result.arguments = {"--enable-leader-balancer=false", "--disk-stall-timeout=30000"};
+  result.arguments = {"--enable-leader-balancer=false", "--disk-stall-timeout=30000ms"};
   return result;
 }
 

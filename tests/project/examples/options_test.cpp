@@ -133,8 +133,8 @@ CAF_TEST(an explicit address has priority over the one among the members) {
 }
 
 CAF_TEST(a duration without a unit counts milliseconds) {
-  auto x = accepted({"--heartbeat-interval", "100", "--check-leader-interval", "50", "--start-election-timeout", "400",
-                     "--end-election-timeout", "800"});
+  auto x = accepted({"--heartbeat-interval", "100ms", "--check-leader-interval", "50ms", "--start-election-timeout",
+                     "400ms", "--end-election-timeout", "800ms"});
   CAF_CHECK(x.raft.heartbeat_interval == std::chrono::milliseconds{100});
   CAF_CHECK(x.raft.check_leader_interval == std::chrono::milliseconds{50});
   CAF_CHECK(x.raft.start_election_timeout == std::chrono::milliseconds{400});
@@ -218,7 +218,7 @@ CAF_TEST(the command line selects the discovery) {
   CAF_CHECK_EQUAL(x.dns.port, 4001u);
   CAF_CHECK(x.dns.refresh == dns_options{}.refresh);
   auto y = accepted(plus({"--discovery", "dns", "--discovery-name", "nodes.example", "--raft-port", "4001",
-                          "--discovery-port", "4002", "--discovery-interval", "1000"}));
+                          "--discovery-port", "4002", "--discovery-interval", "1000ms"}));
   CAF_CHECK_EQUAL(y.dns.port, 4002u);
   CAF_CHECK(y.dns.refresh == std::chrono::milliseconds{1000});
   auto z =
@@ -239,7 +239,7 @@ CAF_TEST(the command line selects the discovery) {
 
 CAF_TEST(the command line sets the grace of a dead member) {
   CAF_CHECK(accepted({}).raft.dead_member_eviction_grace == raft_config{}.dead_member_eviction_grace);
-  auto x = accepted({"--dead-member-eviction-grace", "5000"});
+  auto x = accepted({"--dead-member-eviction-grace", "5000ms"});
   CAF_CHECK(x.raft.dead_member_eviction_grace == std::chrono::milliseconds{5000});
 }
 
@@ -342,7 +342,7 @@ CAF_TEST(an empty directory and an unknown adapter are rejected) {
 }
 
 CAF_TEST(bad settings and unknown options are rejected) {
-  rejected({"--heartbeat-interval", "2000"}, {"--heartbeat-interval is 2s", "--start-election-timeout"});
+  rejected({"--heartbeat-interval", "2000ms"}, {"--heartbeat-interval is 2s", "--start-election-timeout"});
   rejected({"--disk-stall-timeout", "30x"}, {"--disk-stall-timeout", "30x", "5s"});
   rejected({"--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
   rejected({"--initial-cluster-partitions", "0"}, {"--initial-cluster-partitions", "0", "1 to 65536"});
@@ -652,4 +652,16 @@ CAF_TEST(the Helm chart passes lint and scales without changing its pods) {
                   render(",replicas=5 -s templates/statefulset.yaml").output);
   CAF_CHECK(render(",replicas=5").says(",ledger-4@ledger-4.ledger.books.svc:4000"));
   CAF_CHECK(render(",replicas=0").says("1 to 64 members"));
+}
+
+CAF_TEST(one check lists each setting that is refused) {
+  test::temporary_directory files;
+  std::ofstream{files / "node.conf"} << "\xef\xbb\xbf"
+                                        "data-dir = ~/data\r\nzone = rack one ; ground floor\r\n"
+                                        "dead-member-eviction-grace = 300\r\nclient-port = 7101\r\n"
+                                        "auth-mode = shared-secret\r\nshared-secret = short\r\n";
+  rejected({"--check", "--config", files / "node.conf", "--proposal-timeout=30", "--log-file=~/log"},
+           {":1: data-dir is \"~/data\"", ":2: zone has ;", ":3: dead-member-eviction-grace is \"300\"", "with a unit",
+            "--proposal-timeout is \"30\"", "--log-file is \"~/log\"", "--shared-secret has only 5 bytes",
+            "--client-secret-file is not set"});
 }

@@ -165,13 +165,13 @@ std::vector<std::string> server_words(const temporary_directory& dir, const std:
                                  "--apply-log",
                                  dir / "applied",
                                  "--heartbeat-interval",
-                                 "50",
+                                 "50ms",
                                  "--check-leader-interval",
-                                 "25",
+                                 "25ms",
                                  "--start-election-timeout",
-                                 "100",
+                                 "100ms",
                                  "--end-election-timeout",
-                                 "200"};
+                                 "200ms"};
   words.insert(words.end(), more.begin(), more.end());
   return words;
 }
@@ -238,8 +238,9 @@ CAF_TEST(a server accepts lines from a client and stops cleanly after a signal) 
   temporary_directory dir;
   auto port = std::to_string(free_port());
   program server{{"ledger-node", "--raft-nodename", "n1", "--client-port", port, "--data-dir", dir / "data",
-                  "--apply-log", dir / "applied", "--digest-file", dir / "digest", "--heartbeat-interval", "50",
-                  "--check-leader-interval", "25", "--start-election-timeout", "100", "--end-election-timeout", "200"}};
+                  "--apply-log", dir / "applied", "--digest-file", dir / "digest", "--heartbeat-interval", "50ms",
+                  "--check-leader-interval", "25ms", "--start-election-timeout", "100ms", "--end-election-timeout",
+                  "200ms"}};
   server.read_until("n1 is up");
   std::ofstream{dir / "input"} << "one\ntwo\nthree\n";
   program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--acks", dir / "acks", dir / "input"}};

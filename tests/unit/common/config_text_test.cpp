@@ -32,14 +32,14 @@ struct file_fixture {
 
 } // namespace
 
-CAF_TEST(a duration has a unit or counts milliseconds) {
+CAF_TEST(a duration needs a unit) {
   const std::pair<const char*, std::chrono::milliseconds> valid[] = {
-    {"0", 0ms},     {"0100", 100ms}, {"250ms", 250ms}, {"5s", 5s}, {"5 s", 5s}, {"1.5s", 1500ms},
-    {"2min", 2min}, {"2m", 2min},    {"0.25h", 15min}, {"1h", 1h}, {"7d", 168h}};
+    {"0", 0ms},     {"0100ms", 100ms}, {"250ms", 250ms}, {"5s", 5s}, {"5 s", 5s}, {"1.5s", 1500ms},
+    {"2min", 2min}, {"2m", 2min},      {"0.25h", 15min}, {"1h", 1h}, {"7d", 168h}};
   for (const auto& [text, time] : valid)
     CAF_CHECK(parse_duration(text).ok() && *parse_duration(text) == time);
-  for (const std::string text : {"", "s", "-1", "+1s", "1.5", "0.0001s", "1500us", "5S", "1.s", ".5s", "1.2.3s", "1e3",
-                                 "5MiB", "1m30s", "36501d", "99999999999999999999999"})
+  for (const std::string text : {"", "300", "300 ", "s", "-1", "+1s", "1.5", "0.0001s", "1500us", "5S", "1.s", ".5s",
+                                 "1.2.3s", "1e3", "5MiB", "1m30s", "36501d", "99999999999999999999999"})
     CAF_CHECK(!parse_duration(text) && parse_duration(text).error().message.starts_with('"' + text + "\" is no"));
 }
 
@@ -134,4 +134,24 @@ CAF_TEST(a mistyped name gets the closest name or none) {
                                      {"", ""},
                                      {"replication", ""}})
     CAF_CHECK(similar_name(given, names) == meant);
+}
+
+CAF_TEST(a value that looks like a mistake fails its check unless it is quoted) {
+  file_fixture x;
+  auto problem_of = [&](const std::string& value, bool is_path = false) {
+    auto valid = x.read("\xef\xbb\xbfname = " + value + "\r").value().at(0).check(is_path);
+    return valid ? "" : valid.error().message;
+  };
+  const std::pair<std::string, const char*> mistakes[] = {{"data ; fast disk", "comment"},
+                                                          {"data // fast", "comment"},
+                                                          {"data;", "comment"},
+                                                          {"\u201cdata\u201d", "quotes"},
+                                                          {"\u00a0n1", "space"}};
+  for (const auto& [value, cause] : mistakes) {
+    CAF_CHECK(problem_of(value).contains(cause));
+    CAF_CHECK_EQUAL(problem_of('"' + value + '"'), "");
+  }
+  for (const auto* value : {"~/data", "\"~/data\"", "$HOME/data", "/srv/${NAME}"})
+    CAF_CHECK(problem_of(value, true).contains("write the full path") && problem_of(value).empty());
+  CAF_CHECK_EQUAL(problem_of("/srv//a;b~", true), "");
 }

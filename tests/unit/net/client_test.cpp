@@ -483,9 +483,12 @@ CAF_TEST(a client proves that it knows the secret and so does the node) {
   };
   auto secure = with(std::string(32, 's'));
   secure.node = node_2;
-  auto port = publish_client_port(server, node, {"127.0.0.1", 0}, limits(), secure);
+  CAF_CHECK(!publish_client_port(server, node, {"127.0.0.1", 0}, limits(), secure).ok());
+  auto own = secure;
+  own.security.client_secret = std::exchange(own.security.shared_secret, std::string(32, 'n'));
+  auto port = publish_client_port(server, node, {"127.0.0.1", 0}, limits(), own);
   CAF_REQUIRE(port.ok());
-  for (const auto& wrong : {with(std::string(32, 'w')), client_security{}})
+  for (const auto& wrong : {with(std::string(32, 'w')), with(std::string(32, 'n')), client_security{}})
     CAF_CHECK(!kommander::connect(client, *port, timeout, wrong).ok());
   auto other = secure;
   other.node = node_1; // is not there

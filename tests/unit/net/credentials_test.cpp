@@ -79,6 +79,8 @@ CAF_TEST(each mistake in the file names its line and its rule) {
     {"ada read token-sha256=secret-in-the-wrong-place", "64 hexadecimal digits"},
     {"ada read secret-in-the-wrong-place", "is unknown"},
     {"ada read certificate prefix=shop", "must end with '/'"},
+    {"ada read certificate prefix=shop/,carts/", "write prefix= before each"},
+    {"ada read certificate actor=account,cart", "write actor= before each"},
     {"ada read certificate prefix=", "must end with '/'"},
     {"ada administer certificate prefix=shop/", "only the permissions read and write"},
     {"ada administer certificate actor=account", "only the permissions read and write"},

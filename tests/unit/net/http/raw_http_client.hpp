@@ -143,6 +143,11 @@ public:
     return has_ended_ ? std::optional{std::exchange(in_, {})} : std::nullopt;
   }
 
+  /// Returns how TLS has ended. Empty if the socket has just closed.
+  [[nodiscard]] const std::string& tls_end() const noexcept {
+    return tls_end_;
+  }
+
   [[nodiscard]] bool was_reset() const noexcept {
     return was_reset_;
   }
@@ -167,8 +172,8 @@ private:
       return false;
     std::span<const char> wire{buffer, static_cast<std::size_t>(count)};
     net::layer_bytes plain, out;
-    if (tls_ && !tls_->receive(wire, plain, out))
-      return false;
+    if (auto received = tls_ ? tls_->receive(wire, plain, out) : done{}; !received)
+      tls_end_ = received.error().message; // data may have preceded it
     in_.append(tls_ ? plain.data() : wire.data(), tls_ ? plain.size() : wire.size());
     return send_raw({out.data(), out.size()});
   }
@@ -184,6 +189,7 @@ private:
 
   const int socket_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   net::layer_ptr tls_;
+  std::string tls_end_;
   std::string in_;
   bool has_ended_ = false;
   bool was_reset_ = false;

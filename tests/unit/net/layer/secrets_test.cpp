@@ -59,7 +59,7 @@ std::string rejection(const security_config& x, const std::string& host) {
 
 CAF_TEST(a secret comes from the settings or a file or the environment) {
   CAF_CHECK_EQUAL(std::string{loaded(with(enough)).first}, enough);
-  file written{enough + "  \r\nsecond line\n"};
+  file written{"\xef\xbb\xbf" + enough + "  \r\nsecond line\n"};
   security_config x;
   x.shared_secret_file = written.path;
   CAF_CHECK_EQUAL(std::string{loaded(x).first}, enough);
@@ -84,10 +84,9 @@ CAF_TEST(exactly one source must provide the secret) {
   file blank{"\nsecret on the second line\n"};
   security_config x;
   x.shared_secret_file = blank.path;
-  CAF_CHECK_EQUAL(rejection(x),
-                  "shared_secret_file \"" + blank.path + "\" is blank, but a secret needs at least 32 bytes");
+  CAF_CHECK_EQUAL(rejection(x), "shared_secret_file \"" + blank.path + "\" has nothing in its first line");
   x.shared_secret_file = "/nowhere/secret";
-  CAF_CHECK_EQUAL(rejection(x), "shared_secret_file names \"/nowhere/secret\", which cannot be read");
+  CAF_CHECK_EQUAL(rejection(x), "shared_secret_file \"/nowhere/secret\" cannot be read: No such file or directory");
   x.shared_secret_file = "/";
   CAF_CHECK(rejection(x) != "none");
   x = {};
@@ -100,21 +99,17 @@ CAF_TEST(exactly one source must provide the secret) {
   CAF_CHECK_EQUAL(rejection(both), "accepted_secret and accepted_secret_file exclude each other, but both are set");
 }
 
-CAF_TEST(clients have secrets of their own or those of nodes) {
+CAF_TEST(clients need secrets of their own) {
   auto x = with(enough);
   x.accepted_secret = std::string(32, 'a');
-  auto shared = load_client_secrets(x);
-  CAF_REQUIRE(shared.ok());
-  CAF_CHECK_EQUAL(shared->first, enough);
-  CAF_CHECK_EQUAL(shared->accepted, x.accepted_secret);
+  CAF_CHECK(load_client_secrets(x).error().message.starts_with("client_secret_file is not set"));
   file written{std::string(32, 'c') + "\n"};
   x.client_secret_file = written.path;
-  x.accepted_client_secret = "short";
+  x.accepted_client_secret = std::string(32, 'd');
   auto own = load_client_secrets(x);
   CAF_REQUIRE(own.ok());
   CAF_CHECK_EQUAL(own->first, std::string(32, 'c'));
-  CAF_CHECK_EQUAL(own->accepted, "short");
-  CAF_REQUIRE_EQUAL(own->warnings.size(), 1u);
+  CAF_CHECK_EQUAL(own->accepted, x.accepted_client_secret);
   CAF_CHECK_EQUAL(loaded(x).first, enough); // the secret of the nodes is unchanged
 }
 
@@ -137,24 +132,30 @@ CAF_TEST(a client secret that would also authenticate nodes is rejected) {
                   "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
   x = with(enough);
   x.accepted_client_secret = std::string(32, 'c');
-  CAF_CHECK_EQUAL(
-    rejection_of(x),
-    "accepted_client_secret is set, but client_secret is not: set client_secret, or remove accepted_client_secret");
+  CAF_CHECK(rejection_of(x).starts_with("client_secret_file is not set"));
   x.client_secret = " ";
   CAF_CHECK_EQUAL(rejection_of(x), "client_secret is blank, but a secret needs at least 32 bytes");
   x.client_secret_file = "x";
   CAF_CHECK_EQUAL(rejection_of(x), "client_secret and client_secret_file exclude each other, but both are set");
 }
 
-CAF_TEST(short secrets are accepted with a warning that does not reveal them) {
-  CAF_CHECK(loaded(with(enough)).warnings.empty());
-  auto weak = with("short");
+CAF_TEST(a short secret is refused and not revealed) {
+  CAF_CHECK(rejection(with("short")).contains("only 5 bytes") && !rejection(with("short")).contains("short"));
+  auto weak = with(enough);
   weak.accepted_secret = std::string(31, 'a');
-  auto found = load_secrets(weak);
-  CAF_REQUIRE_EQUAL(found->warnings.size(), 2u);
-  CAF_CHECK(found->warnings[0].find("only 5 bytes") != std::string::npos);
-  CAF_CHECK(found->warnings[1].find("only 31 bytes") != std::string::npos);
-  CAF_CHECK(found->warnings[0].find("short") == std::string::npos);
+  CAF_CHECK(rejection(weak).starts_with("accepted_secret has only 31 bytes"));
+}
+
+CAF_TEST(a token leaves this machine only over TLS unless that is switched off) {
+  auto is_in_clear_text = [](const std::string& host, bool sends_token, std::optional<bool> require_tls = {}) {
+    security_config x;
+    x.require_tls = require_tls;
+    auto made = make_layer_factory(x, {layer_purpose::clients, {}, "test", {host, 7101}, false, sends_token});
+    return made && made->layers == nullptr;
+  };
+  CAF_CHECK(!is_in_clear_text("10.0.0.1", true));
+  CAF_CHECK(is_in_clear_text("10.0.0.1", true, false) && is_in_clear_text("10.0.0.1", false));
+  CAF_CHECK(is_in_clear_text("127.0.0.1", true));
 }
 
 CAF_TEST(a port beyond loopback needs authentication or an explicit setting) {
