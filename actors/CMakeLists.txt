@@ -51,7 +51,7 @@ kommander_module(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
          diagnosis/application_findings.cpp diagnosis/partition_findings.cpp diagnosis/readiness.cpp diagnosis/risks.cpp diagnosis/drain.cpp)
 kommander_module(node USES coordinator routing
-  CORES node/cpu_counters.cpp node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
+  CORES node/cpu_counters.cpp node/field_orders.cpp node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
   ACTORS node/request_router.cpp node/node_identity.cpp)
 kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp

@@ -2,7 +2,9 @@
 /// starts described in node_identity.hpp.
 #pragma once
 
+#include "actors/common/key_owner.hpp"
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/node_local.hpp"
 #include "actors/node/log_actors.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/replicated/roster_steps.hpp"
@@ -17,7 +19,9 @@ public:
     : node_{node},
       logs_{logs},
       format_{format},
-      machine_version_{machine_version} {}
+      machine_version_{machine_version} {
+    published_format_->value = format;
+  }
 
   void start() {
     renewed_at_ = node_.now();
@@ -40,6 +44,7 @@ public:
   [[nodiscard]] bool learn_format(std::uint8_t format) {
     if (format <= std::exchange(format_, std::max(format_, format)))
       return true;
+    published_format_->value = format;
     if (format > format_max())
       node_.logger->critical(
         "the cluster uses format {}, but this release reads formats up to {}: install the release of the other members",
@@ -89,8 +94,9 @@ private:
   const log_actors& logs_;
   std::uint8_t format_;           ///< Newest format that the cluster uses, as far as this node knows.
   std::uint32_t machine_version_; ///< Likewise for the state machine version.
-  bool is_renewing_ = false;      ///< True while a renewal is being stored.
-  time_point renewed_at_{};       ///< Time of the last renewal, or of the start.
+  std::shared_ptr<cluster_format> published_format_ = node_local<cluster_format>(&node_.system(), node_.actor->id());
+  bool is_renewing_ = false; ///< True while a renewal is being stored.
+  time_point renewed_at_{};  ///< Time of the last renewal, or of the start.
 };
 
 } // namespace kommander

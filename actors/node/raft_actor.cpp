@@ -4,6 +4,7 @@
 #include "actors/caf/guarded_mailbox.hpp"
 #include "actors/node/erasure.hpp"
 #include "actors/node/feed_router.hpp"
+#include "actors/node/field_order_guard.hpp"
 #include "actors/node/leader_waits.hpp"
 #include "actors/node/load_meter.hpp"
 #include "actors/node/node_metadata.hpp"
@@ -263,6 +264,7 @@ private:
       logs_.store(superseded_key, "1");
     notifier_.drain_leaders();
     metadata_.renew_start_record();
+    field_orders_.tick();
     logs_.measure_disks();
     notifier_.watch_disks();
     rebuild_.tick();
@@ -281,6 +283,10 @@ private:
   void on_map_update(const map_update& update) {
     if (!node_.is_running() || !update.map || !replicas_.core().apply_map(update.map))
       return;
+    if (auto fits = field_orders_.on_map(*update.map); !fits) {
+      node_.logger->critical("this node is stopping, because {}", fits.error().message);
+      return shutdown_.begin_stop(error_of(fits.error()));
+    }
     node_.links->set_map(update.map);
     router_.apply_map(*update.map);
     metadata_.learn_cluster(update.map->cluster);
@@ -386,6 +392,7 @@ private:
   replica_resources shared_;
   log_actors logs_;
   node_metadata metadata_;
+  field_order_guard field_orders_{node_, logs_};
   member_links members_;
   hosted_replicas replicas_;
   helper_actors helpers_;

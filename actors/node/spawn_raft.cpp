@@ -13,6 +13,7 @@
 #include "actors/common/times.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/configured_members.hpp"
+#include "actors/node/field_orders.hpp"
 #include "actors/node/log_guard.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
@@ -280,6 +281,13 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
   return bootstrap_cluster(node, nodes, polls_members);
 }
 
+/// Before any entry is applied. The node's copy may be missing or outdated, so each map is checked too.
+failure_or<done> check_field_orders(wal& log, const std::string& machine_name) {
+  auto stored = log.get_metadata(field_orders::name);
+  auto complete = stored ? field_orders::of_machine(machine_name).add_to(bytes{*stored}) : stored.error();
+  return complete ? failure_or<done>{done{}} : complete.error();
+}
+
 /// Finds out whether the log is restored and has never started, and checks the settings against it.
 failure_or<done> find_pending_restore(node_parts& node, const std::vector<node_info>& nodes) {
   auto plan = load_restore_plan(*node.log);
@@ -454,6 +462,8 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   node.self.id = *self;
   if (auto named = write_machine_name(*node.log, node.machine_name); !named)
     return named;
+  if (auto fits = check_field_orders(*node.log, node.machine_name); !fits)
+    return fits;
   auto cluster = read_cluster(*node.log);
   if (!cluster)
     return cluster.error();

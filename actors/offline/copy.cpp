@@ -8,6 +8,7 @@
 #include "actors/common/log_metadata.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/broken_imports.hpp"
+#include "actors/node/field_orders.hpp"
 #include "actors/node/log_guard.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
@@ -31,7 +32,7 @@ failure_or<std::vector<std::string>> metadata_keys(wal& log) {
     return recoveries.error();
   for (std::uint32_t i = 1; i <= *recoveries; ++i)
     keys.push_back(recovery_report_key(i));
-  keys.insert(keys.end(), {start_location_key, superseded_key, broken_imports::name});
+  keys.insert(keys.end(), {start_location_key, superseded_key, broken_imports::name, field_orders::name});
   return keys;
 }
 

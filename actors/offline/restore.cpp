@@ -14,6 +14,7 @@
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/restore_pause.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/node/field_orders.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/restore_plan.hpp"
 #include "actors/offline/backup_directory.hpp"
@@ -194,6 +195,9 @@ failure_or<done> write_node_metadata(wal& log, const restore_plan& plan, const b
     return stored;
   if (auto named = write_machine_name(log, report.machine_name); !named)
     return named;
+  if (auto orders = map.metadata.find(field_orders::name); orders != map.metadata.end())
+    if (auto stored = log.set_metadata(field_orders::name, std::string{orders->second.content.view()}); !stored)
+      return stored;
   return write_metadata(log, {{hosted_record::name, encode(hosted)},
                               {format_key, std::to_string(map.format)},
                               {machine_version_key, std::to_string(map.machine_version)},

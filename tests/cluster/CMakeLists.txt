@@ -8,7 +8,7 @@ kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_te
                 moves_test.cpp moves_under_writes_test.cpp placement_test.cpp phases_test.cpp partitions_test.cpp elastic_test.cpp overload_test.cpp
                 quiescence_test.cpp status_test.cpp state_test.cpp system_test.cpp state_proposals_test.cpp
                 tail_test.cpp traps_test.cpp counter_test.cpp waits_test.cpp workers_test.cpp flush_test.cpp following_test.cpp responses_test.cpp reseed_test.cpp reports_test.cpp versions_test.cpp
-                broken_import_test.cpp slow_snapshot_test.cpp
+                broken_import_test.cpp field_orders_test.cpp slow_snapshot_test.cpp
                 LINK cluster_fixture kommander kommander_linearizability)
 kommander_tests(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
 kommander_tests(cluster_real_time SOURCES versions_tcp_test.cpp machine_names_test.cpp setup_test.cpp call_test.cpp threads_test.cpp application_threads_test.cpp worker_threads_test.cpp report_threads_test.cpp
