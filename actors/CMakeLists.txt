@@ -97,7 +97,7 @@ kommander_module(kv_node USES common PART_OF kv COLD
 kommander_module(durable USES common
   ACTORS durable/storage/rows.cpp durable/rules.cpp durable/handler/table.cpp durable/storage/actor_rows.cpp durable/handler/handler_invoker.cpp
          durable/handler/actor_batch.cpp durable/handler/requests.cpp durable/messaging/outbox.cpp durable/handler/inbox_dedup.cpp durable/handler/timers.cpp
-         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp durable/storage/salvaged_asks.cpp
+         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_ids.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp durable/storage/salvaged_asks.cpp
          durable/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
          durable/handler/context.cpp durable/handler/outcome.cpp durable/handler/promises.cpp
          durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
@@ -118,7 +118,7 @@ kommander_module(durable_access USES common
   ACTORS durable/client/batcher_core.cpp durable/client/batcher_actor.cpp
          durable/client/wait_core.cpp durable/client/finder.cpp durable/spawn_durable.cpp)
 kommander_module(durable_ops USES durable COLD
-  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
+  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/redaction.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
          durable/admin/index_check.cpp durable/admin/locks.cpp durable/admin/metrics.cpp durable/admin/scans.cpp durable/release/release_watcher.cpp)
 kommander_module(export USES node LINK ${kommander_rocksdb} COLD
   ACTORS export/changed_actors.cpp export/export_actors.cpp export/replayed_backup.cpp export/stored_types.cpp export/table_writer.cpp)

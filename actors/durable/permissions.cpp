@@ -4,6 +4,7 @@
 #include <set>
 
 #include "actors/common/redaction.hpp"
+#include "actors/durable/redaction.hpp"
 
 namespace kommander::durable {
 
@@ -105,6 +106,8 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload, const
       return *denied;
     // This field makes even a read write a receipt. A reader has no earlier writes to order, and must not fill the disk.
     auto is_changed = sender.permission < access_level::write && std::exchange(batch->unknown_until, {}) != millis{0};
+    for (auto& each : batch->requests)
+      is_changed |= each.set_caller(sender.key_owner, sender.permission == access_level::administer);
     if (batch->subscription)
       batch->subscription->caller = sender.name;
     return is_changed || batch->subscription ? encode(*task) : payload;
@@ -159,6 +162,8 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload, cons
     counting->with_names &= problem_details_for(sender) == problem_details::shown;
   else if (!std::holds_alternative<types_query>(*decoded))
     denied = raw_access_error(sender);
+  else if (sender.key_owner != 0 && problem_details_for(sender) == problem_details::redacted) // so from format 4
+    return encode_inspection(redacted_types_query{});
   if (denied)
     return *denied;
   return encode_inspection(*decoded);
@@ -234,6 +239,8 @@ key_confinement confinement(std::vector<detail::http_offer> messages, std::vecto
     return raw_access_error(sender);
   };
   key_confinement result{std::move(check), true};
+  result.rewrites_administrators = true;
+  result.redact = redact_task_result;
   result.is_long_poll = [](const worker_request& request) noexcept {
     static const auto alternative = encode(host_task{change_poll{}}).view().front();
     return request.name == host_name && request.payload.view().starts_with(alternative);

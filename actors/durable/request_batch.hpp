@@ -62,8 +62,18 @@ struct actor_request {
   std::optional<index_entry_id> found_by = {};
   /// For a snapshot read: further actors of this type. The response then has a vector of all results, this actor's first.
   std::vector<std::string> snapshot_with = {};
+  std::uint64_t key_owner = 0; ///< See `caller::key_owner`. The node's port sets it, and the next field.
+  bool is_administrator = false;
+
+  /// Returns true if that has changed the request. Without a key or an owner, it keeps the encoding of older releases.
+  bool set_caller(std::uint64_t owner, bool administers) noexcept {
+    auto before = std::pair{key_owner, is_administrator};
+    key_owner = key ? owner : 0;
+    is_administrator = key_owner != 0 && administers;
+    return before != std::pair{key_owner, is_administrator};
+  }
 };
-KOMMANDER_FIELDS_AND_TAIL(actor_request, (trace, found_by, snapshot_with), message, key)
+KOMMANDER_FIELDS_AND_TAIL(actor_request, (trace, found_by, snapshot_with, key_owner, is_administrator), message, key)
 
 /// Limits for a request batch. A single request may exceed the byte limit.
 inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;

@@ -69,6 +69,7 @@ void host_metrics::add_host(partition_id partition, int delta) {
     live_.awaiting_rules.erase(partition);
     live_.stalled_locks.erase(partition);
     std::erase_if(live_.blocked_indexes, [&](const auto& each) { return each.first.second == partition; });
+    std::erase_if(live_.refusing_keys, [&](const auto& each) { return each.second == partition; });
     std::erase_if(newer_states_, [&](const auto& each) { return each.second == partition; });
   }
 }
@@ -79,6 +80,14 @@ void host_metrics::set_blocked_index(partition_id partition, const std::string& 
     live_.blocked_indexes.insert_or_assign({index, partition}, *std::move(error));
   else
     live_.blocked_indexes.erase({index, partition});
+}
+
+void host_metrics::set_refusing_key(partition_id partition, const std::string& key, bool is_refusing) {
+  std::scoped_lock lock{mutex_};
+  if (is_refusing)
+    live_.refusing_keys.emplace(key, partition);
+  else
+    live_.refusing_keys.erase({key, partition});
 }
 
 void host_metrics::set_stalled_lock(partition_id partition, std::optional<row_error> oldest) {
@@ -92,6 +101,7 @@ void host_metrics::set_stalled_lock(partition_id partition, std::optional<row_er
 void host_metrics::clear_blocked_indexes(partition_id partition) {
   std::scoped_lock lock{mutex_};
   std::erase_if(live_.blocked_indexes, [&](const auto& each) { return each.first.second == partition; });
+  std::erase_if(live_.refusing_keys, [&](const auto& each) { return each.second == partition; });
 }
 
 void host_metrics::set_handler_pool(std::weak_ptr<const blocking_pool> pool) {

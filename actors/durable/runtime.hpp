@@ -115,7 +115,8 @@ public:
     std::map<std::string, saturated_share> saturated_types = {}; ///< Their jobs are waiting for handler threads.
     std::set<partition_id> awaiting_rules = {};                  ///< Their hosts wait for `rules_version`.
     std::map<std::pair<std::string, partition_id>, row_error> blocked_indexes = {}; ///< By `full_name`.
-    std::map<partition_id, row_error> stalled_locks = {};                           ///< The oldest of each.
+    std::set<std::pair<std::string, partition_id>> refusing_keys = {}; ///< Incomplete ones that have refused a write.
+    std::map<partition_id, row_error> stalled_locks = {};              ///< The oldest of each.
   };
 
   explicit host_metrics(const application& app);
@@ -140,6 +141,7 @@ public:
   void set_awaiting_rules(partition_id partition, bool is_waiting);
   /// Without an error, the backfill has advanced again.
   void set_blocked_index(partition_id partition, const std::string& index, std::optional<row_error> error);
+  void set_refusing_key(partition_id partition, const std::string& key, bool is_refusing);
   void clear_blocked_indexes(partition_id partition);
   /// Without a lock, the partition no longer has a stalled one.
   void set_stalled_lock(partition_id partition, std::optional<row_error> oldest);

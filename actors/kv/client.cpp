@@ -304,7 +304,7 @@ store::store(caf::actor_system& system, client_actor client, std::chrono::millis
 
 store store::limited_to(const caller& sender) const {
   auto limited = *this;
-  limited.sender_ = !sender.is_limited() ? nullptr : std::make_shared<const caller>(sender);
+  limited.sender_ = !sender.is_limited() && sender.key_owner == 0 ? nullptr : std::make_shared<const caller>(sender);
   return limited;
 }
 

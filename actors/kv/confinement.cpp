@@ -128,6 +128,12 @@ failure_or<bytes> check_request(const caller& sender, const bytes& payload) {
     return admin_only_error("a payload that is not a store request");
   auto request = std::move(found).value();
   auto allowed = std::visit(request_authorizer{sender, payload}, request);
+  if constexpr (std::is_same_v<Request, command>)
+    if (auto* txn = std::get_if<transaction>(&request); allowed && txn != nullptr && !txn->idempotency_key.empty()) {
+      auto text = owned_key::parse(txn->idempotency_key).text; // a client cannot name its owner
+      txn->idempotency_key = owned_key{text, sender.key_owner, sender.permission == access_level::administer}.encode();
+      return encode(request);
+    }
   return allowed && !sender.is_limited() ? payload : allowed;
 }
 
@@ -173,7 +179,9 @@ failure_or<done> check_watch(const caller& sender, const watch_request& request)
 }
 
 key_confinement confinement() {
-  return {confine, true};
+  key_confinement result{confine, true};
+  result.rewrites_administrators = true;
+  return result;
 }
 
 } // namespace kommander::kv

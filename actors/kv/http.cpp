@@ -111,12 +111,6 @@ std::optional<std::size_t> number_parameter(const http_request& request, const c
   return number;
 }
 
-/// Silently ignoring a precondition would let a write take effect against its sender's intent.
-void reject_header(const http_request& request, const char* name, const char* remedy) {
-  if (request.headers.contains(name))
-    reject("this request cannot have the header " + quote_input(name) + ". " + remedy);
-}
-
 /// Content of If-Match or If-None-Match (RFC 9110, 13.1).
 struct entity_tags {
   bool any = false;                ///< True for "*".
@@ -152,8 +146,8 @@ std::string parse_idempotency_key(const http_request& request) {
   auto key = find_value(request.headers, "idempotency-key");
   if (key && key->size() >= 2 && key->starts_with('"') && key->ends_with('"'))
     key = key->substr(1, key->size() - 2);
-  if (key && key->empty())
-    reject("the header Idempotency-Key is empty. Send a unique string, such as a UUID");
+  if (key && (key->empty() || !is_utf8(*key)))
+    reject("the header Idempotency-Key is empty, or not UTF-8. Send a unique string, such as a UUID");
   return key.value_or("");
 }
 
@@ -238,7 +232,8 @@ void write_key(const store_handle& keys, const http_request& request, transactio
 }
 
 void put_key(const store_handle& keys, http_request request, const reply_ptr& reply) {
-  reject_header(request, "content-range", "Send the whole value");
+  if (request.headers.contains("content-range"))
+    reject("this request cannot have the header \"content-range\". Send the whole value");
   if (find_value(request.headers, "if-none-match").value_or("*") != "*")
     reject("If-None-Match of a write must be *. To replace a known revision, send If-Match");
   auto lease = find_value(request.query, "lease");
@@ -253,7 +248,6 @@ void put_key(const store_handle& keys, http_request request, const reply_ptr& re
 }
 
 void delete_key(const store_handle& keys, http_request request, const reply_ptr& reply) {
-  reject_header(request, "if-none-match", "To remove a known revision, send If-Match");
   write_key(keys, request, transaction{}.remove(request.path.at(0)), reply);
 }
 
@@ -279,8 +273,6 @@ void list_keys(const store_handle& keys, http_request request, const reply_ptr& 
 }
 
 void commit_transaction(const store_handle& keys, http_request request, const reply_ptr& reply) {
-  for (const auto* header : {"if-match", "if-none-match"})
-    reject_header(request, header, "Put the condition into the list \"expect\"");
   auto txn = read_transaction(request.body);
   txn.idempotency_key = parse_idempotency_key(request);
   keys->commit(std::move(txn), [reply](failure_or<committed> result) { reply->send(write_response(result, {})); });
@@ -397,7 +389,7 @@ std::vector<http_route> http_routes(std::function<std::shared_ptr<const store>()
         auto keys = client();
         if (!keys)
           throw failure{status::restore_in_progress, "the node has not started yet. Retry, or ask another node"};
-        if (request.sender.is_limited())
+        if (request.sender.is_limited() || request.headers.contains("idempotency-key"))
           keys = std::make_shared<const store>(keys->limited_to(request.sender));
         handle(keys, std::move(request), reply);
       } catch (const failure& error) {
@@ -406,7 +398,7 @@ std::vector<http_route> http_routes(std::function<std::shared_ptr<const store>()
     };
     auto permission = method == std::string_view{"GET"} ? access_level::read : access_level::write;
     routes.push_back({method, path, permission, web::openapi_operation_json(id), guarded});
-    routes.back().checks_keys = true;
+    routes.back().checks_keys = routes.back().lists_headers = true;
     return routes.back();
   };
   add("GET", "/v1/kv", "listKeys", web::list_keys);

@@ -6,6 +6,7 @@
 
 #include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::kv::web {
 
@@ -23,27 +24,22 @@ std::string decode_base64_value(const std::string& text) {
   return *std::move(data);
 }
 
-/// Also rejects duplicate fields: the parser would keep only the last, and a transaction could lose an expectation.
 json parse_strictly(std::string_view text) {
   std::size_t parts = 0;
-  std::vector<std::set<std::string>> fields;
-  auto check = [&](int depth, json::parse_event_t step, json& part) {
+  auto check = [&](int depth, json::parse_event_t, json&) {
     if (depth > json_depth_max)
       reject("the JSON is nested too deeply: a value must be a string, so send other JSON as a string");
     if (++parts > json_tokens_max)
       throw failure{status::payload_too_large, "the JSON has too many parts: a transaction has at most "
                                                  + std::to_string(transaction_keys_max)
                                                  + " expectations and changes each. Split it"};
-    if (step == json::parse_event_t::object_start)
-      fields.emplace_back();
-    else if (step == json::parse_event_t::object_end)
-      fields.pop_back();
-    else if (step == json::parse_event_t::key && !fields.back().insert(part.get<std::string>()).second)
-      reject("the field " + quote_input(part.get<std::string>()) + " occurs twice in one object: keep one");
     return true;
   };
   try {
-    return json::parse(text, check);
+    auto content = json::parse(text, check); // first, because its limits bound the memory of the next step
+    if (auto valid = check_json(text); !valid)
+      reject(valid.error().message);
+    return content;
   } catch (const json::exception& error) {
     reject("the input must be a JSON object: " + std::string{error.what()}.substr(0, 200));
   }

@@ -6,6 +6,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/byte_order.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::kv::wire {
@@ -137,12 +138,28 @@ failure_or<done> check_key(std::string_view key) {
   return check_utf8("the key", key, key_bytes_max);
 }
 
+/// The suffix is the marker, 'a' for an administrator or else 'u', and 16 hex digits.
+owned_key owned_key::parse(std::string_view encoded) {
+  constexpr std::size_t suffix_bytes = 18;
+  auto suffix = encoded.substr(encoded.size() - std::min(encoded.size(), suffix_bytes));
+  auto owner = suffix.size() == suffix_bytes && suffix.front() == '\xff' ? from_hex(suffix.substr(2)) : std::nullopt;
+  if (!owner)
+    return {std::string{encoded}};
+  return {std::string{encoded.substr(0, encoded.size() - suffix_bytes)}, read_big_endian(*owner), suffix[1] == 'a'};
+}
+
+std::string owned_key::encode() const {
+  return owner == 0 || text.empty() ? text
+                                    : text + '\xff' + fmt::format("{}{:016x}", is_administrator ? 'a' : 'u', owner);
+}
+
 failure_or<done> check(const transaction& txn) {
   if (auto valid = check_keys(txn); !valid)
     return valid;
   if (auto valid = check_changes(txn); !valid)
     return valid;
-  if (auto valid = check_utf8("the idempotency key", txn.idempotency_key, idempotency_key_bytes_max);
+  if (auto valid =
+        check_utf8("the idempotency key", owned_key::parse(txn.idempotency_key).text, idempotency_key_bytes_max);
       !valid || txn.ttl.count() == 0)
     return valid;
   if (std::ranges::none_of(effective_changes(txn),

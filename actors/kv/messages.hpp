@@ -49,6 +49,17 @@ struct expire_idempotency_keys {
 };
 KOMMANDER_FIELDS(expire_idempotency_keys, rows)
 
+/// A `transaction::idempotency_key` in an entry. The receiving node appends the owner to the text, behind a byte that UTF-8
+/// lacks. A new field would hide the transaction from the watches of older clients.
+struct owned_key {
+  std::string text;
+  std::uint64_t owner = 0; ///< See `caller::key_owner`.
+  bool is_administrator = false;
+
+  static owned_key parse(std::string_view encoded);
+  [[nodiscard]] std::string encode() const;
+};
+
 /// A transaction returns a `receipt`; `grant_lease` and `renew_lease` return a `lease_info`.
 using command = std::variant<transaction, grant_lease, renew_lease, close_lease, delete_lease, expire_idempotency_keys>;
 

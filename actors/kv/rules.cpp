@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/common/invariant.hpp"
+#include "actors/common/key_owner.hpp"
 
 namespace kommander::kv {
 
@@ -39,6 +40,14 @@ struct idempotency_row {
 };
 KOMMANDER_FIELDS(idempotency_row, digest, first)
 
+/// The same with an owner. Without one, the row keeps the shorter form, so that replicas of all releases store equal bytes.
+struct owned_idempotency_row {
+  std::uint64_t digest = 0;
+  receipt first;
+  std::uint64_t owner = 0;
+};
+KOMMANDER_FIELDS(owned_idempotency_row, digest, first, owner)
+
 constexpr char lease_tag = '\1', lease_key_tag = '\2', idempotency_tag = '\3';
 
 std::string lease_row_name(const lease_id& id) {
@@ -49,8 +58,8 @@ std::string lease_key_row_name(const lease_id& id, const std::string& key = {}) 
   return lease_key_tag + id + key;
 }
 
-std::string idempotency_row_name(const transaction& txn) {
-  return idempotency_tag + std::string{key_group_of(first_key(txn))} + idempotency_tag + txn.idempotency_key;
+std::string idempotency_row_name(const transaction& txn, const owned_key& key) {
+  return idempotency_tag + std::string{key_group_of(first_key(txn))} + idempotency_tag + key.text;
 }
 
 /// A damaged row stops the partition on this node.
@@ -121,8 +130,9 @@ public:
   bytes operator()(const transaction& txn) {
     require(check(txn));
     require_key_group(first_key(txn));
-    if (!txn.idempotency_key.empty())
-      reject_duplicate(txn);
+    auto key = owned_key::parse(txn.idempotency_key);
+    if (!key.text.empty())
+      reject_duplicate(txn, key);
     for (const auto& each : txn.expected)
       require_revision(each);
     require_revision_after(rows_.latest_time().time);
@@ -139,9 +149,8 @@ public:
     for (const auto& id : detached_from)
       if (auto lease = find_lease(rows_, id); lease && lease->data.ends_when_empty && lease->data.keys == 0)
         rows_.erase(lease_row_name(id));
-    if (!txn.idempotency_key.empty())
-      rows_.put({idempotency_row_name(txn), encode(idempotency_row{digest(), result}), false,
-                 entry_.steady_time + idempotency_key_ttl});
+    if (!key.text.empty())
+      store_key(txn, key, result);
     return encode(result);
   }
 
@@ -195,8 +204,19 @@ public:
   }
 
 private:
-  [[nodiscard]] std::uint64_t digest() const {
-    return hash64(entry_.payload.view());
+  /// Covers the request as its client has sent it, without the owner.
+  [[nodiscard]] std::uint64_t digest(const transaction& txn, const owned_key& key) const {
+    if (key.owner == 0)
+      return hash64(entry_.payload.view());
+    auto sent = txn;
+    sent.idempotency_key = key.text;
+    return hash64(encode(command{std::move(sent)}).view());
+  }
+
+  void store_key(const transaction& txn, const owned_key& key, const receipt& result) {
+    auto value = key.owner == 0 ? encode(idempotency_row{digest(txn, key), result})
+                                : encode(owned_idempotency_row{digest(txn, key), result, key.owner});
+    rows_.put({idempotency_row_name(txn, key), std::move(value), false, entry_.steady_time + idempotency_key_ttl});
   }
 
   void require_key_group(const std::string& key) const {
@@ -212,14 +232,14 @@ private:
   }
 
   /// Watches see every applied entry as an event, so a duplicate must be rejected.
-  void reject_duplicate(const transaction& txn) const {
-    auto stored = rows_.get(idempotency_row_name(txn));
+  void reject_duplicate(const transaction& txn, const owned_key& key) const {
+    auto stored = rows_.get(idempotency_row_name(txn, key));
     if (!stored)
       return;
-    auto known = decode_row<idempotency_row>(*stored);
-    if (known.digest != digest())
+    auto known = decode_row<owned_idempotency_row>(*stored);
+    if (known.digest != digest(txn, key) || !may_retry_key(key.owner, key.is_administrator, known.owner))
       reject(rejection_code::key_reused,
-             "the idempotency key " + quote_bytes(txn.idempotency_key) + " belongs to another request: use a new one");
+             "the idempotency key " + quote_bytes(key.text) + " belongs to another request: use a new one");
     reject(duplicate{known.first});
   }
 

@@ -16,6 +16,7 @@
 #include "actors/durable/admin/query_json.hpp"
 #include "actors/durable/client/finder.hpp"
 #include "actors/durable/permissions.hpp"
+#include "actors/durable/redaction.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
@@ -50,7 +51,7 @@ std::vector<repair_route> repair_routes() {
   return {{repair_kind::suspend,
            "suspendActor",
            "Suspends an actor",
-           {{"reason", "Shown to callers and in findings."}},
+           {{"reason", "Shown to operators, and to callers with the grant inspect."}},
            nullptr,
            "Suspends all actors of a type"},
           {repair_kind::resume,
@@ -119,12 +120,12 @@ typed_json json_bytes(std::string_view text) {
 
 /// An object of the application, or null if `text` is empty.
 typed_json json_content(const std::string& text) {
-  return raw_json(text.empty() ? "null" : text, R"({"type":"object","nullable":true})");
+  return raw_json(text.empty() ? "null" : quote_large_integers(text), R"({"type":"object","nullable":true})");
 }
 
 /// Any value of the application, or null if `text` is empty.
 typed_json json_value(const std::string& text) {
-  return raw_json(text.empty() ? "null" : text, R"({"nullable":true})");
+  return raw_json(text.empty() ? "null" : quote_large_integers(text), R"({"nullable":true})");
 }
 
 template <class T, class Function>
@@ -351,16 +352,20 @@ http_response actor_error(failure cause) {
   return http_error(cause);
 }
 
-http_response to_http_response(const detail::http_offer& offer, const failure_or<bytes>& result) {
+failure visible_error(const failure& error, bool may_inspect) {
+  return may_inspect ? error : redact_error(error);
+}
+
+http_response to_http_response(const detail::http_offer& offer, const failure_or<bytes>& result, bool may_inspect) {
   if (!result)
-    return actor_error(result.error());
+    return actor_error(visible_error(result.error(), may_inspect));
   if (offer.response_shape == nullptr)
     return {200, "{}\n"};
   auto rendered = json_of_shape(offer.response_shape, *result);
   if (!rendered) // the status of `decode` would say "not applied"
     return actor_error({status::result_lost, "the actor handled the message, but this node cannot read its response: "
                                                + rendered.error().message});
-  return {200, R"({"response":)" + *rendered + "}\n"};
+  return {200, R"({"response":)" + quote_large_integers(*rendered) + "}\n"};
 }
 
 // -- requests ---------------------------------------------------------------------------------------------------------
@@ -419,6 +424,8 @@ repair_actor repair_request(const repair_route& repair, const route_call& route)
   };
   if (repair.body == nullptr && !request.body.empty() && request.body != "{}") // it may hold a version or a receiver
     throw invalid_argument("this repair takes no body: pass its options as query parameters");
+  if (repair.kind == repair_kind::set && request.body.empty())
+    throw invalid_argument("the body is empty, but must be a JSON object with the fields to overwrite");
   repair_actor message{.actor = {request.path[0], request.path.size() > 1 ? request.path[1] : ""},
                        .kind = repair.kind,
                        .reason = route.parameter("reason"),
@@ -475,14 +482,15 @@ http_response wait_limit_error(bool is_read, const failure& limit) {
 /// credentials take turns on a pool. Queued results count as response memory.
 auto pooled_renderer(const route_call& route, const detail::http_offer& offer) {
   return
-    [offer, weak = route.renderers, client = consumer_of(route.request.sender, access_level::read),
+    [offer, may_inspect = route.request.sender.may_inspect(), weak = route.renderers,
+     client = consumer_of(route.request.sender, access_level::read),
      system = caf::actor_cast<caf::strong_actor_ptr>(route.target.node)->home_system,
      node = route.target.node.id()](const failure_or<bytes>& result, const std::function<void(http_response)>& send) {
       auto memory =
         std::make_shared<admission_control::claim>(admission_of(system, node), client_resource::response_bytes, client);
       if (auto taken = memory->try_resize(result ? result->size() : 0); !taken)
         return send(wait_limit_error(offer.is_read, taken.error()));
-      auto render = [offer, result, send, memory] { send(to_http_response(offer, result)); };
+      auto render = [offer, result, send, memory, may_inspect] { send(to_http_response(offer, result, may_inspect)); };
       if (auto pool = weak.lock(); pool && !pool->submit({client.name, render, [weak] { return !weak.expired(); }}))
         render();
     };
@@ -498,13 +506,15 @@ void serve_message(const route_call& route, const detail::http_offer& offer, con
     *has_waited = true;
     to->begin_wait([to, is_read](const failure& limit) { to->send(wait_limit_error(is_read, limit)); });
   };
-  auto respond = [to = route.reply, offer, has_waited,
+  auto respond = [to = route.reply, offer, has_waited, may_inspect = route.request.sender.may_inspect(),
                   render = pooled_renderer(route, offer)](failure_or<bytes> result) {
     auto send = [to](http_response response) { to->send(std::move(response)); };
-    *has_waited ? render(result, send) : send(to_http_response(offer, result));
+    *has_waited ? render(result, send) : send(to_http_response(offer, result, may_inspect));
   };
   auto trace = headers.find("traceparent");
   auto batcher = trace != headers.end() ? with_trace(route.target.batcher, trace->second) : route.target.batcher;
+  if (key && route.request.sender.key_owner != 0)
+    batcher = with_key_owner(batcher, route.request.sender);
   auto wait = detail::send_and_await(batcher, {offer.type, name}, std::move(message), std::move(key),
                                      std::move(respond), std::move(options));
   route.reply->on_close([wait]() mutable { wait.reset(); });
@@ -517,7 +527,7 @@ void serve_watch(const route_call& route, const detail::http_offer& offer, const
     throw invalid_argument("the message " + offer.message
                            + " changes the actor, but only a read can be watched: send it with POST");
   auto read = admit_message(route, offer, name, route.parameter("fields"));
-  route.reply->begin_stream({200, {}, "text/event-stream", {{"X-Accel-Buffering", "no"}}});
+  route.reply->begin_stream({200, {}, "text/event-stream"});
   auto send_event = [to = route.reply, render = pooled_renderer(route, offer)](failure_or<bytes> next,
                                                                                std::function<void()> more) {
     render(next, [to, more](const http_response& response) { // its body is one line
@@ -573,7 +583,8 @@ typed_json json_of_found(const found_actor& x) {
                       {"error", json_or_null(x.error, json_of_failure)}});
 }
 
-typed_json json_of_rows(const detail::query_rows& found, detail::shape_source response_shape, bool is_count) {
+typed_json json_of_rows(const detail::query_rows& found, detail::shape_source response_shape, bool is_count,
+                        bool may_inspect) {
   std::vector<found_actor> actors;
   for (const auto& name : found.names)
     actors.push_back({name});
@@ -582,7 +593,7 @@ typed_json json_of_rows(const detail::query_rows& found, detail::shape_source re
     if (auto text = result ? json_of_shape(response_shape, *result) : result.error())
       actors[i].response = *std::move(text);
     else
-      actors[i].error = text.error();
+      actors[i].error = visible_error(text.error(), may_inspect);
   }
   return json_object(
     {{"actors", json_array(actors, json_of_found)},
@@ -620,11 +631,12 @@ void serve_query(const route_call& route, const detail::index_declaration& index
     query_index(node, inspection_timeout, std::move(request), std::move(on_done));
   };
   auto respond = [to = route.reply, weak = route.renderers, response_shape, is_count = plan.only_counts,
+                  may_inspect = route.request.sender.may_inspect(),
                   client =
                     consumer_of(route.request.sender, access_level::read)](failure_or<detail::query_rows> found) {
     auto render = [=] {
-      to->send(found ? http_response{200, json_of_rows(*found, response_shape, is_count).text + "\n"}
-                     : http_error(found.error()));
+      to->send(found ? http_response{200, json_of_rows(*found, response_shape, is_count, may_inspect).text + "\n"}
+                     : http_error(visible_error(found.error(), may_inspect)));
     };
     // A page of results would stall the node's only batcher.
     if (auto pool = weak.lock(); !pool || !pool->submit({client.name, render, [weak] { return !weak.expired(); }}))
@@ -699,7 +711,8 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
 }
 
 openapi query_operation(const std::string& id, const std::string& summary, const std::string& body_schema) {
-  auto operation = openapi_operation(id, summary, json_of_rows({}, nullptr, /*is_count=*/false), openapi::array());
+  auto operation = openapi_operation(id, summary, json_of_rows({}, nullptr, /*is_count=*/false, /*may_inspect=*/false),
+                                     openapi::array());
   operation["requestBody"]["content"]["application/json"]["schema"] = openapi::parse(body_schema);
   return operation;
 }
@@ -744,7 +757,8 @@ public:
                                        .permission = permission,
                                        .openapi = operation.dump(),
                                        .handle = std::move(handle),
-                                       .checks_actors = true});
+                                       .checks_actors = true,
+                                       .lists_headers = true});
   }
 
   /// Adds a route that sends the result of `make_request` to an inspector.

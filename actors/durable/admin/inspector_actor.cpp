@@ -54,13 +54,6 @@ failure_or<bytes> unwrap_response(const bytes& reply) {
   return found->result();
 }
 
-/// A reason may name an actor, or quote an exception or an operator.
-void redact_reasons(types_response& types) {
-  for (auto& [type, reasons] : types)
-    for (auto& [handler, reason] : reasons)
-      reason = "the reason needs the grant inspect without limits";
-}
-
 /// For an inspector that serves only this query, and then terminates.
 struct initial_query {
   index_query request;

@@ -4,7 +4,6 @@
 #include <cmath>
 #include <map>
 #include <optional>
-#include <set>
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -14,6 +13,7 @@
 #include "kommander/detail/encoding.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/text_encoding.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::durable {
 
@@ -71,24 +71,19 @@ std::optional<std::string> format_time_point(wide_integer nanos) {
 }
 
 /// Returns the nanoseconds since 1970.
-std::optional<wide_integer> parse_time_point(const std::string& text) {
-  using namespace std::chrono;
-  auto pattern = text;
-  std::ranges::replace_if(
-    pattern, [](char x) { return x >= '0' && x <= '9'; }, '0');
-  auto zone = pattern.find_first_of("Z+-", 19);
-  if (zone == std::string::npos || zone == 20
-      || !std::string_view{"0000-00-00T00:00:00.000000000"}.starts_with(pattern.substr(0, zone))
-      || pattern.substr(zone + 1) != (text[zone] == 'Z' ? "" : "00:00"))
+std::optional<wide_integer> parse_time_point(const json& value) {
+  auto time = value.is_string() ? parse_time(value.get_ref<const std::string&>()) : std::nullopt;
+  if (!time)
     return std::nullopt;
-  auto at = [&](std::size_t first, std::size_t size = 2) { return std::stoi(text.substr(first, size)); };
-  auto date = year{at(0, 4)} / at(5) / at(8);
-  minutes offset{text[zone] == 'Z' ? 0 : at(zone + 1) * 60 + at(zone + 4)};
-  if (!date.ok() || at(11) > 23 || at(14) > 59 || at(17) > 59 || offset >= hours{24})
-    return std::nullopt;
-  auto time = sys_days{date} + seconds{at(11) * 3600 + at(14) * 60 + at(17)} + (text[zone] == '-' ? offset : -offset);
-  auto fraction = zone > 20 ? std::stoi(text.substr(20, zone - 20).append(29 - zone, '0')) : 0;
-  return wide_integer{time.time_since_epoch().count()} * nanos_per_second + fraction;
+  return wide_integer{time->seconds.time_since_epoch().count()} * nanos_per_second + time->fraction.count();
+}
+
+// -- integers that JavaScript would round -----------------------------------------------------------------------------
+
+constexpr std::uint64_t exact_integer_max = (std::uint64_t{1} << 53) - 1;
+
+bool is_inexact_integer(std::string_view number) {
+  return parse_number(number.substr(number.starts_with('-') ? 1 : 0)) > exact_integer_max;
 }
 
 // -- from bytes to JSON -----------------------------------------------------------------------------------------------
@@ -222,41 +217,6 @@ std::string excerpt(const std::string& text) {
   return text.size() > limit ? text.substr(0, limit) + "..." : text;
 }
 
-/// A SAX pass before parsing, since the parser would drop duplicate names and accept any depth. Throws `failure`.
-class json_validator : public nlohmann::detail::json_sax_acceptor<json> {
-public:
-  bool start_array(std::size_t) {
-    if (nesting_stack_.size() == nesting_depth_max)
-      throw invalid_argument("the JSON has more than " + std::to_string(nesting_depth_max) + " levels: use a list");
-    nesting_stack_.emplace_back();
-    return true;
-  }
-
-  bool start_object(std::size_t size) {
-    return start_array(size);
-  }
-
-  bool end_array() {
-    nesting_stack_.pop_back();
-    return true;
-  }
-
-  bool end_object() {
-    return end_array();
-  }
-
-  bool key(std::string& name) {
-    if (!nesting_stack_.back().insert(name).second)
-      throw invalid_argument("an object has the name \"" + excerpt(name) + "\" twice: remove one");
-    return true;
-  }
-
-private:
-  static constexpr std::size_t nesting_depth_max = 1024;
-
-  std::vector<std::set<std::string>> nesting_stack_; ///< Names so far, for each open array or object.
-};
-
 template <class Number>
 std::optional<Number> parse_integer(const json& value) {
   // The parser turns an overlong integer into a float, so no float can be trusted to be exact.
@@ -344,16 +304,19 @@ private:
   json number_for(const shape& type, const json& value) const {
     auto as_signed = parse_integer<std::int64_t>(value);
     auto bits = as_signed ? static_cast<std::uint64_t>(*as_signed) : parse_integer<std::uint64_t>(value);
+    auto unit = nanos_per_tick(type);
+    // A sender's unit is unknown, so a time is a number only if it has no text, like `time_point::max()`.
+    if (bits && unit != 0 && format_time_point((as_signed ? wide_integer{*as_signed} : wide_integer{*bits}) * unit))
+      bits.reset();
     if (bits && (type.enumerators.empty() || std::ranges::contains(type.enumerators, *bits, &shape::enumerator::bits)))
       return value;
     for (const auto& each : type.enumerators)
       if (value == each.name)
         return type.number_of(each);
     require(type.enumerators.empty(), value, "one of " + join_with(type.enumerators, ", ", &shape::enumerator::name));
-    auto unit = nanos_per_tick(type);
     if (unit == 0)
       return value;
-    auto nanos = value.is_string() ? parse_time_point(value.get<std::string>()) : std::nullopt;
+    auto nanos = parse_time_point(value);
     require(nanos && *nanos % unit == 0 && *nanos / unit >= type.min && *nanos / unit <= type.max, value,
             R"(a time such as "2030-01-31T12:00:00Z", within the range and the precision of its type)");
     return type.number_of({"", static_cast<std::uint64_t>(*nanos / unit)});
@@ -566,10 +529,9 @@ public:
     const auto& type = source();
     auto result = make_base_schema(type);
     if (type.denominator != 0)
-      result["description"] =
-        (type.is_time_point ? "A time. A number counts from 1970, in units of " : "A duration, in units of ")
-        + std::to_string(type.numerator) + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "")
-        + " s.";
+      result["description"] = (type.is_time_point ? "A time, with a precision of " : "A duration, in units of ")
+                              + std::to_string(type.numerator)
+                              + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "") + " s.";
     return result;
   }
 
@@ -613,6 +575,10 @@ private:
       text["enum"].push_back(each.name);
     if (nanos_per_tick(type) != 0)
       text["format"] = "date-time";
+    if (nanos_per_tick(type) != 0 && !is_response_)
+      return text;
+    if (text.size() == 1 && type.max > exact_integer_max)
+      text.update({{"pattern", "^-?[0-9]+$"}, {"description", "A response has a number beyond 2^53 - 1 as a string."}});
     return text.size() == 1 ? number : schema_of_either(std::move(number), std::move(text));
   }
 
@@ -679,8 +645,8 @@ private:
 };
 
 json parse_document(std::string_view text) {
-  json_validator guard;
-  json::sax_parse(text, &guard);
+  if (auto valid = check_json(text); !valid)
+    throw valid.error();
   return json::parse(text);
 }
 
@@ -705,6 +671,28 @@ auto try_convert(status code, Convert convert) -> failure_or<decltype(convert())
 
 std::string json_string(std::string_view text) {
   return (is_utf8(text) ? json(text) : json{{"base64", to_base64(text)}}).dump();
+}
+
+std::string quote_large_integers(std::string_view document) {
+  std::string result;
+  for (std::size_t size = 0; !document.empty(); document.remove_prefix(size)) {
+    size = document.find_first_of("\",:[]{} ", 1);
+    if (std::string_view{",:[]{} "}.contains(document.front()))
+      size = 1;
+    if (document.front() == '"')
+      for (size = 1; size < document.size() && document[size++] != '"';)
+        size += document[size - 1] == '\\' ? 1 : 0;
+    auto token = document.substr(0, size);
+    size = token.size();
+    is_inexact_integer(token) ? result.append("\"").append(token).append("\"") : result.append(token);
+  }
+  return result;
+}
+
+std::string round_up_time(const shape& type, const std::string& text) {
+  auto unit = nanos_per_tick(type);
+  auto nanos = unit != 0 ? parse_time_point(text) : std::nullopt;
+  return nanos ? format_time_point((*nanos / unit + (*nanos % unit > 0 ? 1 : 0)) * unit).value_or(text) : text;
 }
 
 failure_or<bytes> encode_from_json(shape_source type, std::string_view text, std::size_t bytes_max) {

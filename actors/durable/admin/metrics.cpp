@@ -360,6 +360,12 @@ void add_blocked_indexes(const host_metrics::snapshot& live, std::vector<reporte
                   "the index. The backfill then resumes automatically.",
                   error.actor);
   }
+  for (const auto& [key, partition] : live.refusing_keys)
+    if (reported.insert(key).second)
+      add_problem(to, finding_code::index_blocked, "The unique key " + key,
+                  "Its backfill is not complete, so it refuses writes that take a new value. Callers get "
+                  "index_not_ready, and messages, timers and outcomes wait.",
+                  "Wait for the backfill; kommanderctl actor indexes shows its progress. It needs all partitions.");
 }
 
 /// It gives no number, since a node counts only the partitions that it leads.

@@ -137,12 +137,22 @@ struct inspection_reader {
     return encode(serve_index_check(app, request, *context.keys, rows));
   }
 
-  failure_or<bytes> operator()(const types_query&) const {
+  [[nodiscard]] types_response types() const {
     types_response found;
     for (const auto& type : app.types)
       found.try_emplace(type.name);
     for (auto view = app.supervision->suspended_types(); const auto& [type, each] : view->types)
       found[type] = each.reasons;
+    return found;
+  }
+
+  failure_or<bytes> operator()(const types_query&) const {
+    return encode(types());
+  }
+
+  failure_or<bytes> operator()(const redacted_types_query&) const {
+    auto found = types();
+    redact_reasons(found);
     return encode(found);
   }
 

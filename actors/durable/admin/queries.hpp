@@ -115,8 +115,19 @@ KOMMANDER_FIELDS_AND_TAIL(count_response,
 struct types_query {};
 KOMMANDER_FIELDS(types_query)
 
+/// The same without the reasons, for a client that must not see them. From format 4.
+struct redacted_types_query {};
+KOMMANDER_FIELDS(redacted_types_query)
+
 /// `type_counts::suspended_handlers` of each type that this leader knows or that has a suspension.
 using types_response = std::map<std::string, std::map<std::string, std::string>>;
+
+/// A reason may name an actor, or quote an exception or an operator.
+inline void redact_reasons(types_response& types) {
+  for (auto& [type, reasons] : types)
+    for (auto& [handler, reason] : reasons)
+      reason = "the reason needs the grant inspect without limits";
+}
 
 /// Requests the states of those actors that the owner of `first_hash` has. The response is a `states_response`.
 struct states_query {
@@ -142,7 +153,7 @@ struct index_check_query {
 KOMMANDER_FIELDS(index_check_query, first_hash, last_hash, first)
 
 using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query, index_query,
-                                      states_query, index_check_query>;
+                                      states_query, index_check_query, redacted_types_query>;
 
 /// Returns the payload of a `query`.
 inline bytes encode_inspection(const inspection_query& body) {

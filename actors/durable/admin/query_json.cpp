@@ -55,6 +55,12 @@ std::string parse_index_value(const resolved_field& field, const query_document&
   return type.min < 0 ? detail::ordered(in.get_signed(INT64_MIN, INT64_MAX)) : detail::ordered(in.get_unsigned());
 }
 
+/// A bound may be more precise than its field.
+std::string parse_index_bound(const resolved_field& field, const query_document& value) {
+  return parse_index_value(
+    field, value.is_string() ? query_document(round_up_time(field.key(), value.get<std::string>())) : value);
+}
+
 bool parse_flag(const query_document& request, const char* name) {
   auto value = request.value(name, query_document(false));
   require_in_query(value.is_boolean(), name, value, "true or false");
@@ -88,9 +94,9 @@ detail::index_range parse_range(const detail::index_declaration& index, const qu
     throw invalid_argument(fmt::format(
       "\"where\" has all of the fields {}, so none is left for \"from\" or \"until\": remove the last", names));
   if (request.contains("from"))
-    range.from = parse_index_value(*next, request["from"]);
+    range.from = parse_index_bound(*next, request["from"]);
   if (request.contains("until"))
-    range.until = parse_index_value(*next, request["until"]);
+    range.until = parse_index_bound(*next, request["until"]);
   return range;
 }
 

@@ -357,6 +357,8 @@ public:
   durable::batcher_handle actor;
   durable::millis wait_limit;
   durable::trace_context trace;
+  std::uint64_t key_owner = 0;
+  bool is_administrator = false;
   std::weak_ptr<request_batcher>
     original; ///< Of a copy. Copies own it rather than each other, so that they form no chain.
 };
@@ -415,6 +417,7 @@ void prepare_submission(const batcher_ptr& batcher, durable::wait_request&& next
   if (next.limit)
     next.limit = std::clamp(*next.limit, durable::millis{0}, wait_time_max);
   next.content.trace = batcher->trace;
+  next.content.set_caller(batcher->key_owner, batcher->is_administrator);
   auto& added = requests.emplace_back();
   added.wait = std::move(next);
   added.link = std::move(link);
@@ -678,6 +681,13 @@ detail::batcher_ptr with_trace(detail::batcher_ptr batcher, std::string_view tra
     batcher->trace = trace;
   }
   return batcher;
+}
+
+detail::batcher_ptr with_key_owner(const detail::batcher_ptr& batcher, const caller& sender) {
+  auto copy = copy_of(batcher);
+  copy->key_owner = sender.key_owner;
+  copy->is_administrator = sender.permission == access_level::administer;
+  return copy;
 }
 
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client) {

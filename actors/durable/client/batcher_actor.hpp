@@ -26,6 +26,9 @@ detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit);
 /// Returns the same batcher with another trace for its requests, or with none if the header is malformed.
 detail::batcher_ptr with_trace(detail::batcher_ptr batcher, std::string_view traceparent);
 
+/// Returns the same batcher, whose idempotency keys belong to the caller of an HTTP request.
+detail::batcher_ptr with_key_owner(const detail::batcher_ptr& batcher, const caller& sender);
+
 /// Wraps `batcher` so that its last copy stops `client`. A client that is still connecting never stops by itself.
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client);
 

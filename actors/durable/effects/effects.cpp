@@ -206,6 +206,7 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
     return handlers_.remove_effect(name, std::move(effect));
   if (find_suspension(effect.effect.type)) // it stays due
     return;
+  cause_scope caused{handlers_.cause(), effect_cause::of_outcome(effect.id)};
   auto blocker = effect.is_awaited && !has_outcome_handler(effect.effect)
                    ? "the leader's release has no handler for it; start one that has"
                    : deliver_outcome(std::nullopt, effect.effect, *effect.outcome, effect.incarnation);
@@ -258,13 +259,16 @@ void actor_batch::discard_effect(const std::string& name, effect_row effect) {
 bool actor_batch::try_emit_again(const dead_letter& dead) {
   if (!dead.is_effect || dead.outcome->kind == handler_kind::completed || has_outcome_handler(dead.message))
     return false;
+  // The service sees the former id. That may be an application's key, whereas an `id` is the cause of at most one outcome.
+  effect_cause none;
   handlers_.add_effect({.effect = dead.message,
-                        .id = dead.outcome->id,
+                        .id = next_effect_id(none, rows_.actor(), dead.message, context_.random),
                         .time = now(),
                         .incarnation = dead.incarnation.value_or(0),
                         .sequence = dead.outcome->sequence,
                         .trace = dead.trace,
-                        .attempt_id = context_.random()},
+                        .attempt_id = context_.random(),
+                        .key = dead.outcome->id},
                        outcome_.post_commit);
   return true;
 }

@@ -67,6 +67,7 @@ struct transaction_request {
   bytes response = {}; ///< For a snapshot read, the coordinator's own result.
   trace_context trace = {};
   std::optional<actor_response> delay = {}; ///< Set if it must wait for a unique key.
+  std::uint64_t incomplete_key = 0;         ///< The id of that key, if it waits for a backfill.
   bool has_stored_message = false;          ///< True if the outbox had an earlier message for a participant.
   std::optional<actor_response> blocked =
     {};                           ///< Set if such a message is blocked, so that a retry would not help soon.
@@ -94,6 +95,7 @@ struct batch_job {
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
   index_catalog_ptr indexes;
+  std::vector<std::uint64_t> incomplete_keys; ///< The unique keys that may have entries without a claim.
   std::optional<transaction_verdict> verdict; ///< For the first input.
   std::set<durable_id> closed_channels;       ///< For a prepare: the receivers to which it must not send.
   millis host_started_at = {};

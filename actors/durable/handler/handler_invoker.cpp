@@ -55,11 +55,6 @@ std::optional<failure> check_field_order(const detail::shape& state, const std::
   return std::nullopt;
 }
 
-std::string effect_id(const std::function<std::uint64_t()>& random) {
-  auto high = random();
-  return fmt::format("{:016x}{:016x}", high, random());
-}
-
 } // namespace
 
 void throw_if_error(const std::optional<failure>& error) {
@@ -373,7 +368,8 @@ void handler_invoker::set_timer(std::string_view name, detail::timer_schedule sc
             {.message = std::move(message),
              .due = date + delay,
              .period = schedule.is == form::period ? delay : millis{0},
-             .trace = pass_trace()},
+             .trace = pass_trace(),
+             .id = context_.app->release->format() >= timer_id_format ? context_.random() : 0},
             schedule.is != form::date);
 }
 
@@ -429,8 +425,9 @@ void handler_invoker::emit(std::optional<std::string_view> name, std::optional<s
     congestion_ = describe_actor(self()) + " has reached the limit of " + std::to_string(ordered_effects_max)
                   + " ordered effects of the type " + effect.type + "; retry once the oldest have ended";
   record_output(output_kind::effect, effect.type);
+  auto id = next_effect_id(cause_, self(), effect, context_.random);
   effect_row added{.effect = std::move(effect),
-                   .id = effect_id(context_.random),
+                   .id = std::move(id),
                    .time = now(),
                    .name = std::string{name.value_or("")},
                    .incarnation = record_.incarnation,

@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "actors/durable/effects/effect_ids.hpp"
 #include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
@@ -27,7 +28,8 @@ struct transaction_needs {
   std::vector<enlistment> enlisted;
   std::size_t enlisted_size = 0; ///< Counts towards `transaction_bytes_max`.
   bool changes_claims = false;
-  bool handles_rejection = false; ///< True if it runs again after a rejection, instead of failing with it.
+  std::vector<std::uint64_t> claimed_keys; ///< The ids of the unique keys in which it takes a value.
+  bool handles_rejection = false;          ///< True if it runs again after a rejection, instead of failing with it.
   /// Name of a unique key that it changes, and that the partition has not adopted yet. It must wait for that.
   std::optional<std::string> unenforced_key;
 
@@ -105,6 +107,11 @@ public:
   /// Returns the trace of the current input, which new messages, timers and effects inherit. Set it with a `trace_scope`.
   trace_context& trace() noexcept {
     return trace_;
+  }
+
+  /// Returns what new effects derive their ids from. Set it with a `cause_scope`.
+  effect_cause& cause() noexcept {
+    return cause_;
   }
 
   /// Gives a message its position and trace, and puts it into the outbox.
@@ -242,6 +249,7 @@ private:
   const std::thread::id thread_ = std::this_thread::get_id();
   const std::size_t history_size_ = context_.app->history_size(rows_.actor().type);
   trace_context trace_;
+  effect_cause cause_;
   participation participation_ = participation::none;
   // State of the current run:
   transaction_needs needs_;

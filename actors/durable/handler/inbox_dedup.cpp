@@ -91,6 +91,7 @@ void actor_batch::post(const durable_id& to, envelope content) {
 /// Returns why the message must wait, or an empty string if it was handled.
 std::string actor_batch::deliver(const durable_id& sender, const envelope& next) {
   trace_scope traced{handlers_.trace(), next.trace};
+  cause_scope caused{handlers_.cause(), effect_cause::of_message(next.position.id)};
   if (next.is_probe && next.outcome)
     return end_lost_ask(sender, next);
   if (next.rejection || next.outcome)

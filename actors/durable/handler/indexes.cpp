@@ -73,6 +73,8 @@ void handler_invoker::update_indexes(const bytes& state) {
 
 void handler_invoker::change_index_entry(const index_definition& index, row_change change) {
   needs_.changes_claims = needs_.changes_claims || index.is_unique;
+  if (index.is_unique && change.value)
+    needs_.claimed_keys.push_back(index.id);
   rows_.change(std::move(change));
 }
 

@@ -3,6 +3,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/key_owner.hpp"
 #include "actors/durable/handler/actor_batch.hpp"
 #include "actors/durable/schema/trim.hpp"
 
@@ -170,19 +171,24 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   auto name = rows_.name(row_kind::key, *request.key);
   const auto* handler = context_.app->find_handler(rows_.actor(), request.message.type);
   if (auto previous = rows_.load<idempotency_row>(name)) {
-    if (matches_digest(handler, request.message, previous->digest))
+    if (may_retry_key(request.key_owner, request.is_administrator, previous->owner)
+        && matches_digest(handler, request.message, previous->digest))
       return std::move(previous->first);
     return {status::key_conflict,
             bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
-                  + " belongs to another message, which may have been applied. Do not retry this request: use the key "
-                    "only with exactly that message, and a new key only for a new request"}};
+                  + " belongs to another message or credential, whose request may have been applied. Do not retry this "
+                    "request: use the key "
+                    "only with exactly that message and credential, and a new key only for a new request"}};
   }
   if (auto paused = find_pause()) // even a read would store its key
     return *std::move(paused);
+  cause_scope caused{handlers_.cause(),
+                     effect_cause::of_request(*request.key, request.message, now(), context_.app->key_retention)};
   auto result = run_once();
   if (is_applied(result) || result.code == status::rejected || result.code == status::handler_failed)
-    rows_.change(context_.retain(name, encode(idempotency_row{message_digest(handler, request.message), result}),
-                                 context_.app->key_retention));
+    rows_.change(context_.retain(
+      name, encode(idempotency_row{message_digest(handler, request.message), result, request.key_owner}),
+      context_.app->key_retention));
   return result;
 }
 

@@ -109,6 +109,12 @@ void actor_batch::begin_transaction(transaction_origin origin, const packed& mes
       needs.enlisted.push_back({{rows_.actor().type, name}, {message}});
   if (needs.empty())
     return;
+  // A value without a claim may still be taken. Repairs pass, because the backfill may depend on them.
+  auto incomplete = std::ranges::find_first_of(needs.claimed_keys, job_.incomplete_keys);
+  auto awaits_backfill =
+    incomplete != needs.claimed_keys.end() && repair_ == nullptr && origin != transaction_origin::backfill;
+  if (awaits_backfill)
+    needs.unenforced_key = job_.indexes->find(*incomplete)->full_name();
   if (handlers_.is_participant()) { // its vote has the claims
     if (needs.unenforced_key)
       prepare_delay_ = unenforced_key_error(*needs.unenforced_key);
@@ -127,6 +133,7 @@ void actor_batch::begin_transaction(transaction_origin origin, const packed& mes
   }
   if (needs.unenforced_key)
     started->delay = unenforced_key_error(*needs.unenforced_key);
+  started->incomplete_key = awaits_backfill ? *incomplete : 0;
   started->enlisted = std::move(needs.enlisted);
   started->handles_rejection = needs.handles_rejection;
   started->subject = subject_of(message);

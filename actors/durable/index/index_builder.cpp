@@ -189,6 +189,19 @@ void index_builder::finish_page() {
 
 // -- unique keys ------------------------------------------------------------------------------------------------------
 
+std::vector<std::uint64_t> index_builder::incomplete_keys() const {
+  std::vector<std::uint64_t> ids;
+  for (const auto& index : active_->indexes)
+    if (index.is_unique && !state_.complete_keys.contains(index.id))
+      ids.push_back(index.id);
+  return ids;
+}
+
+void index_builder::on_refused_claim(std::uint64_t key) {
+  if (const auto* index = state_.catalog.find(key); index != nullptr && !state_.complete_keys.contains(key))
+    io_.context->counters->set_refusing_key(io_.context->partition, index->full_name(), /*is_refusing=*/true);
+}
+
 /// These run beside the steps, so that an unavailable partition delays no adoption here.
 void index_builder::poll_completion_checks() {
   for (const auto& index : state_.catalog.indexes) {
@@ -223,6 +236,8 @@ void index_builder::check_completion(const index_definition& key, completion_che
     } else {
       completion_checks_.erase(found);
       state_.complete_keys.insert(id);
+      io_.context->counters->set_refusing_key(io_.context->partition, state_.catalog.find(id)->full_name(),
+                                              /*is_refusing=*/false);
       write_state({});
     }
   };

@@ -32,6 +32,12 @@ public:
     return active_;
   }
 
+  /// Returns the active unique keys whose backfill may still run in some partition.
+  [[nodiscard]] std::vector<std::uint64_t> incomplete_keys() const;
+
+  /// Reports the key until it is complete.
+  void on_refused_claim(std::uint64_t key);
+
   /// Starts the next step, if one is due. `has_older_intent` says whether an open intent predates a catalog version.
   void poll(const std::function<bool(std::uint64_t version)>& has_older_intent);
 

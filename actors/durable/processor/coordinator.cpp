@@ -8,6 +8,9 @@ namespace kommander::durable {
 
 namespace {
 
+/// The backfill of few actors ends within this time. A longer wait would hold up the actor's reads, and its own backfill.
+constexpr millis backfill_wait_max{250};
+
 /// Limit on one attempt, unless it has the deadline of a request.
 constexpr millis attempt_time_max = std::chrono::seconds{30};
 
@@ -77,6 +80,11 @@ void processor::begin_attempt(finished_run& run, const std::set<durable_id>& spi
   history_of(input).verdict.reset();
   if (request.blocked && !has_caller(*input.content))
     return rerun_with_verdict(run, *request.blocked);
+  if (request.incomplete_key != 0
+      && io_.now() - time_of(hlc_timestamp{input.transaction->started_at}) >= backfill_wait_max) {
+    indexes_.on_refused_claim(request.incomplete_key);
+    return fail_transaction(run, {status::no_worker, std::string{request.delay->payload.view()}}, {});
+  }
   if (request.delay)
     return retry_transaction(run, *request.delay);
   if (follows_open_message(run, spilled_to))

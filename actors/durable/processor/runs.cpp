@@ -195,6 +195,7 @@ std::shared_ptr<batch_job> processor::make_job(const activation& actor, const in
   job->host_started_at = io_.started_at;
   job->admission = scanner_.latest_backlog();
   job->indexes = indexes_.active();
+  job->incomplete_keys = indexes_.incomplete_keys();
   if (const auto& earlier = inputs.front().transaction)
     job->verdict = earlier->verdict;
   if (const auto* prepare = std::get_if<prepare_input>(inputs.front().content.get()))

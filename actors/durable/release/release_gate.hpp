@@ -35,6 +35,15 @@ public:
   /// Records that the cluster metadata has no space for this release's indexes. The node keeps serving its actors.
   void reject_indexes(std::string reason);
 
+  void set_format(std::uint8_t format) noexcept {
+    format_ = format;
+  }
+
+  /// Returns the cluster's format, or a lower one while the node starts. Rows get a newer field only once it allows them.
+  [[nodiscard]] std::uint8_t format() const noexcept {
+    return format_;
+  }
+
   /// Ignores a catalog that is not newer.
   void set_indexes(index_catalog latest);
 
@@ -60,6 +69,7 @@ public:
 
 private:
   std::atomic<bool> is_open_ = true;
+  std::atomic<std::uint8_t> format_ = 0;
   mutable std::mutex mutex_;
   failure reason_;
   std::string remedy_;

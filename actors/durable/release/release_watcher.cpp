@@ -153,6 +153,7 @@ private:
   void on_map(std::shared_ptr<const partition_map> map) {
     if (map->version > map_->version)
       map_ = std::move(map);
+    app_->release->set_format(map_->format);
     if (is_current_)
       decide();
     else if (is_overdue_)

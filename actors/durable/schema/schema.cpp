@@ -10,6 +10,7 @@
 #include "actors/common/strings.hpp"
 #include "actors/durable/schema/index_fields.hpp"
 #include "actors/durable/schema/trim.hpp"
+#include "kommander/text_input.hpp"
 
 namespace kommander::durable {
 
@@ -191,11 +192,15 @@ failure_or<schema> with_indexes(schema release, const std::vector<detail::durabl
 }
 
 failure_or<schema> read_schema_file(const std::string& path) {
-  std::ifstream file{path};
+  constexpr std::size_t file_bytes_max = std::size_t{64} << 20;
+  auto text = read_text_file(path, file_bytes_max);
+  if (std::error_code ignored; !text && std::filesystem::is_regular_file(path, ignored))
+    return invalid_argument("the schema file " + path + " " + text.error().message);
+  std::istringstream file{text ? *text : ""};
   schema found;
   std::vector<schema_member>* members = nullptr;
   for (std::string line; std::getline(file, line);) {
-    line.erase(line.find_last_not_of(" \r") + 1);
+    line.erase(line.find_last_not_of(' ') + 1);
     auto kind = line.substr(0, line.find(' '));
     if (auto colon = line.find(": "); line.starts_with("  ") && colon != std::string::npos && members != nullptr)
       members->push_back({line.substr(2, colon - 2), line.substr(colon + 2)});
@@ -206,7 +211,7 @@ failure_or<schema> read_schema_file(const std::string& path) {
       return invalid_argument("the schema file " + path + " has the invalid line \"" + line.substr(0, 100)
                               + "\": restore it from version control");
   }
-  if (!file.eof() || found.sections.empty())
+  if (found.sections.empty())
     return failure{status::not_found, "the schema file " + path
                                         + " is missing, empty or unreadable: restore it, or "
                                           "create a new one with --update-schema or schema_file::update"};

@@ -240,8 +240,9 @@ KOMMANDER_FIELDS(request_receipt, number, keep_until, responses)
 struct idempotency_row {
   std::uint64_t digest = 0; ///< See `message_digest`.
   actor_response first;
+  std::uint64_t owner = 0; ///< See `may_retry_key`.
 };
-KOMMANDER_FIELDS(idempotency_row, digest, first)
+KOMMANDER_FIELDS_AND_TAIL(idempotency_row, (owner), digest, first)
 
 /// Exists from a failed push until the channel is empty, and schedules its retries. In rules version 1, every channel had
 /// this row, and envelopes had no deadline.
@@ -268,6 +269,8 @@ struct staging_row {
 };
 KOMMANDER_FIELDS(staging_row, sequence, oldest_message, rows)
 
+inline constexpr std::uint8_t timer_id_format = 4;
+
 /// A timer that fires once has no deadline after its handler has failed, until an operator retries it.
 struct timer_row {
   packed message;
@@ -277,8 +280,10 @@ struct timer_row {
   millis period = {};         ///< 0 for a timer that fires once.
   std::uint64_t failures = 0; ///< Of its handler, since that last succeeded.
   trace_context trace = {};
+  std::uint64_t id =
+    0; ///< Random, for the ids of its effects. 0 if it was set before the cluster had `timer_id_format`.
 };
-KOMMANDER_FIELDS_AND_TRACE(timer_row, message, due, attempts, last_error, period, failures)
+KOMMANDER_FIELDS_AND_TAIL(timer_row, (trace, id), message, due, attempts, last_error, period, failures)
 
 /// An ask without an outcome yet. `destroy` removes it, so that the outcome cannot reach a successor.
 struct ask_row {

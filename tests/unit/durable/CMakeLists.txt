@@ -8,7 +8,7 @@ kommander_tests(durable SOURCES asks_test.cpp effects_test.cpp batcher_test.cpp 
                 requests_test.cpp scaling_test.cpp timers_test.cpp tracing_test.cpp waits_test.cpp json_test.cpp schema_test.cpp inspection_test.cpp processor_test.cpp history_test.cpp delivery_test.cpp backlog_test.cpp supervision_test.cpp examples_test.cpp
                 commits_test.cpp receipts_test.cpp local_delivery_test.cpp staging_test.cpp allocations_test.cpp promises_test.cpp races_test.cpp pause_test.cpp salvage_test.cpp
                 indexes_test.cpp index_builder_test.cpp index_model_test.cpp transactions_test.cpp transaction_model_test.cpp
-                unique_keys_test.cpp unique_model_test.cpp mix_test.cpp mix_checker_test.cpp rejected_steps_test.cpp
+                unique_keys_test.cpp unique_model_test.cpp mix_test.cpp mix_checker_test.cpp rejected_steps_test.cpp effect_ids_test.cpp
                 LINK durable_bank kommander kommander_allocation)
 
 # kit_test.cpp runs the examples of this page.
@@ -47,4 +47,4 @@ kommander_compile_together(durable_seeded MOST 20)
 kommander_tests(durable_bugs SOURCES bugs_test.cpp LINK durable_seeded durable_bank kommander kommander_allocation)
 target_sources(test-durable_bugs PRIVATE $<TARGET_OBJECTS:test-durable>)
 # Its block of type ids needs the global namespace.
-kommander_tests(durable_handles SOURCES handles_test.cpp permissions_test.cpp LINK kommander SINGLE_FILES REAL_TIME)
+kommander_tests(durable_handles SOURCES handles_test.cpp permissions_test.cpp LINK kommander CppHttplib::CppHttplib SINGLE_FILES REAL_TIME)

@@ -170,15 +170,33 @@ CAF_TEST(enumerators and floats and further containers have the JSON of the page
 CAF_TEST(a time point is exact or rejected) {
   using instant = std::chrono::sys_time<std::chrono::milliseconds>;
   using precise = std::chrono::sys_time<std::chrono::nanoseconds>;
-  CAF_CHECK_EQUAL(again<instant>("-750"), R"("1969-12-31T23:59:59.25Z")");
+  CAF_CHECK_EQUAL(again<instant>(R"("1969-12-31 23:59:59.250 UTC")"), R"("1969-12-31T23:59:59.25Z")");
   CAF_CHECK_EQUAL(again<instant>(R"("2030-01-01T01:00:00.500+02:30")"), R"("2029-12-31T22:30:00.5Z")");
   CAF_CHECK_EQUAL(shown(instant::max()), "9223372036854775807");
+  CAF_CHECK(taken<instant>(shown(instant::max())).value() == encode(instant::max()));
+  for (const auto* number : {"1893837600", "2031", "\"2031\"", "-750"})
+    CAF_CHECK(rejects<instant>(number, "must be a time such as"));
   for (auto time : {precise::min(), precise::max()})
     CAF_CHECK(taken<precise>(shown(time)).value() == encode(time));
   for (std::string text : {"2030-02-30T00:00:00Z", "2030-01-01T24:00:00Z", "2030-01-01T00:00:00",
                            "2030-01-01T00:00:00.Z", "2030-01-01T00:00:00.0001Z", "2030-01-01T00:00:00+1", ""})
     CAF_CHECK(rejects<instant>('"' + text + '"', "must be a time"));
   CAF_CHECK(rejects<precise>(R"("2300-01-01T00:00:00Z")", "within the range"));
+}
+
+CAF_TEST(a bound that is finer than its field is rounded up) {
+  const auto& type = detail::shape_of<std::chrono::sys_seconds>();
+  CAF_CHECK_EQUAL(durable::round_up_time(type, "2030-01-01T00:00:00.001Z"), "2030-01-01T00:00:01Z");
+  CAF_CHECK_EQUAL(durable::round_up_time(type, "1969-12-31T23:59:58.5Z"), "1969-12-31T23:59:59Z");
+  CAF_CHECK_EQUAL(durable::round_up_time(type, "2031"), "2031");
+}
+
+CAF_TEST(only the integers that JavaScript would round become strings over HTTP) {
+  CAF_CHECK_EQUAL(durable::quote_large_integers(R"({"a":[9007199254740991,9007199254740992,-9223372036854775808]})"),
+                  R"({"a":[9007199254740991,"9007199254740992","-9223372036854775808"]})");
+  for (const std::string same : {R"(["\\","\",9007199254740993,",9007199254740993.0,1e+300,null])", "7", ""})
+    CAF_CHECK_EQUAL(durable::quote_large_integers(same), same);
+  CAF_CHECK_EQUAL(durable::quote_large_integers("18446744073709551615"), "\"18446744073709551615\"");
 }
 
 CAF_TEST(numbers keep all their bits) {

@@ -5,6 +5,8 @@
 
 #include <future>
 
+#include <httplib.h>
+
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/permissions.hpp"
 #include "kommander/kommander.hpp"
@@ -26,12 +28,18 @@ struct mint {};
 struct audit_sum {};
 struct bounce {};
 struct await_add {};
+struct crash {};
+struct ask_crash {};
+struct get_id {};
 KOMMANDER_FIELDS(add)
 KOMMANDER_FIELDS(peek)
 KOMMANDER_FIELDS(mint)
 KOMMANDER_FIELDS(audit_sum)
 KOMMANDER_FIELDS(bounce)
 KOMMANDER_FIELDS(await_add)
+KOMMANDER_FIELDS(crash)
+KOMMANDER_FIELDS(ask_crash)
+KOMMANDER_FIELDS(get_id)
 
 struct vault {
   std::int64_t sum = 0;
@@ -59,13 +67,32 @@ struct vault {
     return sum;
   }
 
+  std::int64_t on(const crash&) {
+    throw std::runtime_error{"PRIVATE path"};
+  }
+
+  promise<std::int64_t> on(const ask_crash&, context& here);
+
+  void on(const outcome_of<crash, std::int64_t>& result) {
+    next_sum.deliver(result);
+  }
+
+  std::uint64_t on(const get_id&) const {
+    return (std::uint64_t{1} << 53) + 1;
+  }
+
   /// Leaves a dead letter.
   void on(const bounce&, context& here);
 };
 KOMMANDER_FIELDS(vault, sum, next_sum)
-KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce, await_add)
+KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce, await_add, crash, ask_crash, get_id)
 KOMMANDER_INDEX(vault, by_sum, sum)
 KOMMANDER_INDEX(vault, by_secret_sum, sum)
+
+promise<std::int64_t> vault::on(const ask_crash&, context& here) {
+  here.ask<vault>("callee", crash{});
+  return next_sum = here.make_promise<std::int64_t>();
+}
 
 void vault::on(const bounce&, context& here) {
   if (here.sender())
@@ -102,9 +129,13 @@ struct guarded_vaults {
     config.host = test::own_address();
     config.port = test::next_port();
     config.client_port = test::next_port();
+    config.http_port = test::next_port();
     config.data_dir = disk / "data";
     config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
-    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek, await_add>().offer(by_sum))
+    bank = spawn_durable<vault>(
+             system, config,
+             durable_options{}.offer<vault, peek, await_add>().offer_http<vault, add, crash, ask_crash, get_id>().offer(
+               by_sum))
              .value();
     audit = audit_trail_of(&system, bank->node().id());
     CAF_REQUIRE(call(bank->actor<vault>("ann"), add{}).ok());
@@ -118,6 +149,15 @@ struct guarded_vaults {
     client_config wanted{.nodes = {{.address = {config.host, config.client_port}}}};
     wanted.security.token = test::token_of(name);
     return connect_durable(remote, wanted).value();
+  }
+
+  /// Returns the status and the body.
+  std::string post(const std::string& name, const std::string& path, httplib::Headers headers = {}) const {
+    headers.emplace("Authorization", "Bearer " + test::token_of(name));
+    httplib::Client client{config.host, config.http_port};
+    client.set_read_timeout(60s);
+    auto response = client.Post("/v1/" + path, headers, "{}", "application/json");
+    return response ? std::to_string(response->status) + " " + response->body : to_string(response.error());
   }
 
   raft_actor port_for(const std::string& name) {
@@ -306,6 +346,66 @@ CAF_TEST(a query must be offered and finds only the actors of its credential) {
                                .found_by = durable::index_entry_id{"by_secret_sum", ""}};
   auto probe = task_for_ann(durable::request_batch{.actor = ann, .requests = {guess}});
   CAF_CHECK(is_denied(call(port_for("read"), probe), "the index by_secret_sum"));
+}
+
+CAF_TEST(another credential does not get the result of an idempotency key) {
+  auto add_as = [&](const std::string& name, const std::string& key) {
+    auto client = client_of(name);
+    return call(client.actor<vault>("ann", idempotency_key{key}), add{});
+  };
+  auto add_by_http = [&](const std::string& name, const std::string& key) {
+    return post(name, "actors/vault/ann/add", {{"Idempotency-Key", key}});
+  };
+  CAF_CHECK(add_as("write", "port").value() == 2);
+  CAF_CHECK_EQUAL(add_by_http("write", "http"), "200 {\"response\":3}\n");
+  CAF_CHECK(add_as("administer", "admin").value() == 4);
+  CAF_CHECK(call(bank->actor<vault>("ann", idempotency_key{"nobody"}), add{}).value() == 5);
+  for (const auto* key : {"port", "http", "admin"}) {
+    CAF_CHECK(add_as("eu", key).error().code == status::key_conflict);
+    CAF_CHECK(add_by_http("eu", key).starts_with("409"));
+  }
+  for (const auto* name : {"write", "administer"}) {
+    CAF_CHECK(add_as(name, "http").value() == 3);
+    CAF_CHECK_EQUAL(add_by_http(name, "port"), "200 {\"response\":2}\n");
+    CAF_CHECK(add_as(name, "nobody").value() == 5);
+  }
+}
+
+CAF_TEST(only an inspector reads exceptions and the reasons of operators) {
+  CAF_REQUIRE(call(bank->inspector(), repair_actor{{"vault", "eu/held"}, repair_kind::suspend, "PRIVATE reason"}).ok());
+  for (const std::string name : {"write", "eu"}) {
+    auto client = client_of(name);
+    const std::pair<failure, status> errors[] = {
+      {call(client.actor<vault>("ann"), crash{}).error(), status::handler_failed},
+      {call(client.actor<vault>("ann"), ask_crash{}).error(), status::workflow_failed},
+      {call(client.actor<vault>("eu/held"), add{}).error(), status::suspended}};
+    std::vector<std::string> texts{post(name, "actors/vault/ann/crash"), post(name, "actors/vault/ann/ask_crash"),
+                                   post(name, "actors/vault/eu%2Fheld/add")};
+    for (const auto& [error, code] : errors) {
+      CAF_CHECK(error.code == code);
+      texts.push_back(error.message);
+    }
+    for (const auto& text : texts) {
+      CAF_MESSAGE(text);
+      CAF_CHECK(text.contains("PRIVATE") == (name == "eu")
+                && text.contains("under the reference") == (name == "write"));
+    }
+  }
+}
+
+CAF_TEST(a writer in another process does not learn why a type is suspended) {
+  CAF_REQUIRE(call(bank->inspector(), repair_actor{{"vault", ""}, repair_kind::suspend, "PRIVATE reason"}).ok());
+  for (const std::string name : {"write", "administer"}) {
+    auto counts = call(client_of(name).inspector(), count_actors{}).value();
+    CAF_CHECK(counts.types.at(0).suspended_handlers.at("").contains("PRIVATE") == (name == "administer"));
+  }
+}
+
+CAF_TEST(HTTP neither rounds an id nor ignores a condition) {
+  CAF_CHECK_EQUAL(post("read", "actors/vault/ann/get_id"), "200 {\"response\":\"9007199254740993\"}\n");
+  for (const auto* path : {"actors/vault/ann/add", "actor-repairs/destroy/vault/ann"})
+    CAF_CHECK(post("administer", path, {{"If-Match", "\"17\""}}).starts_with("400"));
+  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 1);
 }
 
 CAF_TEST(calling an actor does not allow inspecting it) {

@@ -338,6 +338,31 @@ CAF_TEST(a lookup fails until each partition has backfilled the key) {
   CAF_CHECK_EQUAL(owner_of(email), name);
 }
 
+CAF_TEST(a new value waits until each partition has backfilled the key) {
+  auto email = email_in(partition_id{2});
+  auto twin = name_in(partition_id{2});
+  must(store(name_in(partition_id{1}), {email}));
+  auto owners_node = x.leader_of(partition_id{1});
+  auto buckets_node = x.leader_of(partition_id{2});
+  x.crash(owners_node);
+  x.crash(buckets_node);
+  x.install(buckets_node, with_keys());
+  must(x.start(buckets_node));
+  x.run_for(20s);
+  auto early = x.call<member>(twin, set_profile{{email}}, {.node = buckets_node});
+  CAF_CHECK(code_of(early) == status::index_not_ready && says(early, "by_email"));
+  auto has_finding = [&] {
+    x.run_for(6s);
+    return std::ranges::any_of(must(x.call(buckets_node, get_diagnosis{})).findings,
+                               [](const finding& each) { return each.text.contains("refuses writes"); });
+  };
+  CAF_CHECK(has_finding());
+  must(x.start(owners_node));
+  x.run_for(20s);
+  CAF_CHECK(has_code(store(twin, {email}).error(), by_email));
+  CAF_CHECK(!has_finding());
+}
+
 CAF_TEST(a release that predates a key enforces it) {
   x.install(with_keys());
   must(store("ann", {"a@"}));

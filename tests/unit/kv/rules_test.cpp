@@ -355,6 +355,28 @@ CAF_TEST(a revision never falls although an entry has an old time) {
   CAF_CHECK(x.has("a/2"));
 }
 
+CAF_TEST(an idempotency key belongs to the credential that has used it first) {
+  const caller ann{.name = "ann", .address = {}, .permission = access_level::write, .key_owner = 1};
+  const caller bob{.name = "bob", .address = {}, .permission = access_level::write, .key_owner = 3};
+  const caller admin{.name = "admin", .address = {}, .permission = access_level::administer, .key_owner = 5};
+  const caller before_finalize{.name = "bob", .address = {}, .permission = access_level::write};
+  machine x;
+  auto lock_as = [&](const caller& sender, const std::string& key) {
+    auto work = kv::transaction{.idempotency_key = key}.put("locks/door", "locked");
+    return std::get<kv::transaction>(confined(sender, wire::command{work}).value());
+  };
+  CAF_CHECK_EQUAL(lock_as(before_finalize, "old").idempotency_key, "old");
+  x.commit(lock_as(before_finalize, "old"));
+  x.commit(lock_as(ann, "new"));
+  x.commit(lock_as(admin, "by hand"));
+  for (const auto& retry :
+       {lock_as(ann, "old"), lock_as(ann, "new"), lock_as(admin, "new"), lock_as(before_finalize, "new")})
+    CAF_CHECK(says(x.run(retry), "repeated: "));
+  for (const auto& foreign :
+       {lock_as(bob, "new"), lock_as(bob, "by hand"), lock_as(bob, lock_as(ann, "new").idempotency_key)})
+    CAF_CHECK(x.rejection_for(foreign) == kv::rejection_code::key_reused);
+}
+
 CAF_TEST(a retry under an idempotency key is no event and is forgotten after a day) {
   machine x;
   auto work = kv::transaction{.ttl = 48h, .idempotency_key = "order 1"}.expect("a/1", {}).put("a/1", "x");

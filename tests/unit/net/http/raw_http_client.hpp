@@ -292,7 +292,7 @@ public:
         sees(head.target);
       return routes_.admit(head, rules, std::move(proof));
     };
-    port_ = net::make_http_port({net::listen_at({"127.0.0.1", port}).value(), std::move(tls), admit,
+    port_ = net::make_http_port({net::listen_at({"127.0.0.1", port}).value(), std::move(tls), nullptr, admit,
                                  [](const std::string&) {}, limits, resources})
               .value();
     thread_ = std::thread{[this] { port_->run(); }};
