@@ -162,7 +162,8 @@ struct order {
     if (state.now != phase::unapproved)
       throw rejection{"the order is not waiting for approval"};
     enter({phase::charging}, here);
-    here.emit("payment", charge{wanted.card, cents});
+    kommander::idempotency_key id{"order-" + here.name()};
+    here.emit("payment", charge{wanted.card, cents}, id);
   }
 
   void on(const cancel& request, context& here) {

@@ -18,8 +18,9 @@ struct book {
   std::string flight;
   std::string hotel;
   std::string card;
+  std::string number; ///< Of the booking. Each booking needs a new one.
 };
-KOMMANDER_FIELDS(book, flight, hotel, card)
+KOMMANDER_FIELDS(book, flight, hotel, card, number)
 
 /// An effect, which returns the price in cents.
 struct book_flight {
@@ -57,8 +58,10 @@ struct trip {
   auto on(const book& request, context& here) {
     if (receipt.pending())
       throw kommander::rejection{"the trip is being booked"};
+    if (request.number.empty())
+      throw kommander::rejection{"the booking has no number"};
     wanted = request;
-    here.emit(book_flight{wanted.flight});
+    here.emit(book_flight{wanted.flight}, id_for("airline"));
     receipt = here.make_promise<std::string>();
     return receipt;
   }
@@ -67,14 +70,14 @@ struct trip {
     if (!finish_step("airline", result, here))
       return;
     cents += result.value();
-    here.emit(book_hotel{wanted.hotel});
+    here.emit(book_hotel{wanted.hotel}, id_for("hotel"));
   }
 
   void on(const outcome_of<book_hotel, std::uint64_t>& result, context& here) {
     if (!finish_step("hotel", result, here))
       return;
     cents += result.value();
-    here.emit(charge{wanted.card, cents});
+    here.emit(charge{wanted.card, cents}, id_for("bank"));
   }
 
   void on(const outcome_of<charge, std::string>& result, context& here) {
@@ -82,6 +85,11 @@ struct trip {
       return;
     receipt.deliver(result.value());
     here.destroy();
+  }
+
+  /// Lets a service recognize a call that is repeated after a restore.
+  kommander::idempotency_key id_for(const std::string& service) const {
+    return kommander::idempotency_key{service + "-" + wanted.number};
   }
 
   /// Returns true if the step has succeeded. Otherwise ends the trip.

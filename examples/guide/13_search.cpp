@@ -7,6 +7,7 @@
 
 #include <httplib.h>
 
+#include <iostream>
 #include <map>
 #include <optional>
 #include <set>
@@ -65,9 +66,11 @@ failure_or<feed_page> load_feed(const durable_client& actors, const Request& req
 template <class Actor, class Message>
 failure_or<kommander::done> send_body(const durable_client& actors,
                                       const Request& request) {
-  kommander::idempotency_key key{request.get_header_value("Idempotency-Key")};
-  if (key.text.empty())
+  auto action = request.get_header_value("Idempotency-Key");
+  if (action.empty())
     return kommander::invalid_argument("a write needs the header Idempotency-Key");
+  auto user = request.get_header_value("X-Forwarded-User");
+  kommander::idempotency_key key{user + "\n" + action}; // no header has a line break
   auto message = kommander::decode_json<Message>(request.body);
   if (!message)
     return message.error();
@@ -77,7 +80,13 @@ failure_or<kommander::done> send_body(const durable_client& actors,
 template <class Value>
 void respond(Response& response, const failure_or<Value>& result) {
   if (!result) {
-    auto problem = kommander::http_error(result.error());
+    auto error = result.error();
+    if (error.code != kommander::status::rejected
+        && error.code != kommander::status::invalid_argument) {
+      std::clog << error.message << '\n'; // it may quote an exception
+      error.message = "see the server's log";
+    }
+    auto problem = kommander::http_error(error);
     response.status = problem.status;
     response.set_content(problem.body, problem.type.c_str());
     response.headers.insert(problem.headers.begin(), problem.headers.end());

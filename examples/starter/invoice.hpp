@@ -45,7 +45,7 @@ struct invoice {
       throw kommander::rejection{"the invoice already has a payment"};
     state = phase::charging;
     ++charges;
-    // The default id is random. With this one, the provider also recognizes a payment that is repeated after a restore.
+    // With this id, the provider recognizes the payment even if a customer makes it again after a restore.
     kommander::idempotency_key id{"invoice-" + here.name() + "-" + std::to_string(charges)};
     here.emit(charge{request.card, request.cents}, id); // runs only after the new state is committed
     payment = here.make_promise<std::string>();

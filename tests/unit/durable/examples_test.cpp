@@ -517,7 +517,7 @@ CAF_TEST(a trip undoes each step that may have taken effect and keeps its result
   bank.complete("receipt").reject("declined").fail("bad gateway");
   auto book_with = [&](const std::string& key) {
     undone.clear();
-    auto result = nodes.call<trip>("ann", book{"LH1", "Ritz", "visa"}, {.key = key});
+    auto result = nodes.call<trip>("ann", book{"LH1", "Ritz", "visa", key}, {.key = key});
     nodes.wait_until_idle();
     std::ranges::sort(undone);
     return result ? *result : std::string{to_string(result.error().code)};
