@@ -391,8 +391,9 @@ std::vector<std::string> split_list(std::string_view text) {
 template <class T>
 bool read_member(T& to, const setting_info& x, std::string_view text) {
   if constexpr (std::is_same_v<T, bool> || std::is_same_v<T, std::optional<bool>>) {
-    to = text == "true";
-    return text == "true" || text == "false";
+    auto is = [text](const std::string& word) { return text.size() == word.size() && normalize_name(text) == word; };
+    to = is("true");
+    return is("true") || is("false");
   } else if constexpr (std::is_same_v<T, std::vector<std::string>>) {
     to = split_list(text);
     return std::ranges::none_of(to, [](const std::string& item) { return item.empty(); });

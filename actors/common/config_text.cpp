@@ -89,6 +89,8 @@ failure_or<done> read_config_line(std::string_view text, config_line& line) {
   auto is_in_name = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
   line.name.assign(text.begin(), std::ranges::find_if_not(text, is_in_name));
   std::ranges::replace(line.name, '_', '-');
+  if (std::ranges::none_of(line.name, [](unsigned char c) { return std::islower(c) != 0; })) // as in a .env file
+    std::ranges::transform(line.name, line.name.begin(), [](unsigned char c) { return std::tolower(c); });
   auto rest = trim_blanks(text.substr(line.name.size()));
   if (text.starts_with('[') || rest.starts_with('{'))
     return line.rejection("begins a section, but the file has no sections: write each setting as name = value");

@@ -124,7 +124,8 @@ void configure_connection(command_line& cli) {
   for (const auto* option : cli.app.get_options())
     if (option->get_option_text() == "FILE" && option->count() > 0 && !option->results().back().empty())
       require_readable(option->get_name(), option->results().back());
-  for (const auto& text : cli.raw.nodes) {
+  for (const auto& item : cli.raw.nodes) {
+    auto text = CLI::detail::trim_copy(item);
     auto node = parse_endpoint(text.substr(text.find('@') + 1)); // also accept name@host:port
     if (!node)
       throw wrong_usage("--node: " + node.error().message);

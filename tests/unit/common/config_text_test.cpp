@@ -136,6 +136,16 @@ CAF_TEST(a mistyped name gets the closest name or none) {
     CAF_CHECK(similar_name(given, names) == meant);
 }
 
+CAF_TEST(a name or a boolean may have capitals) {
+  file_fixture x;
+  CAF_CHECK_EQUAL(x.read("NODE_NAME = N1").value().at(0).name, "node-name");
+  raft_config config;
+  const auto& settings = all_settings();
+  auto balancer = std::ranges::find(settings, "enable_leader_balancer", &setting_info::name);
+  CAF_CHECK(balancer->assign(config, "False").ok() && !config.enable_leader_balancer);
+  CAF_CHECK(balancer->assign(config, "TRUE").ok() && config.enable_leader_balancer);
+}
+
 CAF_TEST(a value that looks like a mistake fails its check unless it is quoted) {
   file_fixture x;
   auto problem_of = [&](const std::string& value, bool is_path = false) {
