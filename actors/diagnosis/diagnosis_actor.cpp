@@ -252,9 +252,9 @@ private:
   }
 
   void publish() {
-    for (std::size_t i = 0; i < finding_codes; ++i)
-      (*counts_)[i] = static_cast<std::uint32_t>(
-        std::ranges::count(latest_diagnosis_.findings, static_cast<finding_code>(i), &finding::code));
+    auto kind_of = [](const finding& x) { return std::pair{x.code, x.severity}; };
+    for (std::size_t i = 0; auto kind : finding_kinds())
+      (*counts_)[i++] = static_cast<std::uint32_t>(std::ranges::count(latest_diagnosis_.findings, kind, kind_of));
     constexpr spdlog::level::level_enum levels[] = {spdlog::level::info, spdlog::level::warn, spdlog::level::err};
     auto changes = logged_findings_.update(latest_diagnosis_.findings, now());
     for (const auto& x : changes.begun)

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <memory>
 
+#include "actors/diagnosis/finding_kinds.hpp"
 #include "kommander/messages.hpp"
 
 namespace kommander {
@@ -24,8 +25,8 @@ struct diagnosis_recheck {};
 
 using diagnosis_actor = cafx::typed<diagnosis(get_diagnosis), void(diagnosis_tick), void(diagnosis_recheck)>;
 
-/// Number of current findings by code, for the metrics.
-using finding_counts = std::array<std::atomic<std::uint32_t>, finding_codes>;
+/// Number of current findings for each of `finding_kinds`, for the metrics.
+using finding_counts = std::array<std::atomic<std::uint32_t>, finding_kind_count>;
 
 /// Limit on callers waiting for a diagnosis. Further requests fail with `proposal_queue_full`.
 inline constexpr std::size_t diagnosis_callers_max = 256;

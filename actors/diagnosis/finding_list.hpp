@@ -18,6 +18,11 @@ public:
   void add(finding_code code, raft_id node, std::string text, std::string remedy, std::string actor_type = {},
            std::string actor_name = {}, std::string subject = {});
 
+  /// For the critical case of a warning. The metrics count it only if `finding_kinds` has it.
+  void add_critical(finding_code code, raft_id node, std::string text, std::string remedy) {
+    findings_[{code, node}].push_back({code, finding_severity::critical, node, {}, std::move(text), std::move(remedy)});
+  }
+
   /// The finding's text is its partition list followed by `text`, in which "{has|have}" selects the singular or plural
   /// form.
   void add(finding_code code, raft_id node, partition_id partition, const std::string& text, std::string_view remedy);

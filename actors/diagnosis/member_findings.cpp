@@ -3,6 +3,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/member_list.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/diagnosis/finding_list.hpp"
 #include "actors/replicated/map_state.hpp"
@@ -225,6 +226,21 @@ void check_finalized(const partition_map& map, finding_list& out) {
             "When you want to keep this release: kommanderctl upgrade finalize");
 }
 
+/// One lost disk is enough for a node that lists only itself.
+void report_lone_initial_member(const cluster_view& view, raft_id node, finding_list& out) {
+  std::vector<node_info> members;
+  for (const auto& member : view.facts.map.roster.members)
+    if (member.role != member_role::leaving)
+      members.push_back({member.id, member.address, member.name});
+  if (std::ranges::all_of(members, [node](const node_info& x) { return is_same_node(x.id, node); }))
+    return;
+  out.add_critical(unsafe_member_list, node,
+                   fmt::format("With an empty disk, {} would start a second cluster at once, and serve clients without "
+                               "their data, because its settings name no other node.",
+                               view.name_of(node)),
+                   fmt::format("Restart {} with this setting: {}", view.name_of(node), initial_members_line(members)));
+}
+
 /// A bootstrap needs every listed member, so a list is safe if it names all voters, or a node that is gone.
 void check_member_lists(const cluster_view& view, finding_list& out) {
   const auto& roster = view.facts.map.roster;
@@ -237,7 +253,9 @@ void check_member_lists(const cluster_view& view, finding_list& out) {
   for (const auto& [node, status] : view.facts.statuses) {
     const auto& listed = status.bootstraps_with;
     auto is_unlisted = [&](raft_id voter) { return !std::ranges::contains(listed, voter); };
-    if (listed.empty() || !std::ranges::all_of(listed, is_member) || std::ranges::none_of(voters, is_unlisted))
+    if (listed.size() == 1)
+      report_lone_initial_member(view, node, out);
+    if (listed.size() <= 1 || !std::ranges::all_of(listed, is_member) || std::ranges::none_of(voters, is_unlisted))
       continue;
     unsafe.push_back(node);
     std::ranges::copy_if(voters, std::inserter(unlisted, unlisted.end()), is_unlisted);

@@ -18,6 +18,7 @@ void helper_actors::start_caller() {
   calls.links = node_.links;
   calls.find_replica = [routes = node_.routes](partition_id id) { return routes->find(id); };
   calls.timeout = config.proposal_timeout + round_trip_slack;
+  calls.bootstraps_alone = node_.bootstraps_with.size() == 1;
   caller = spawn_node_caller(node_.system(), std::move(calls));
   node_.routes->set_calls_receiver(caller);
   node_.counters->client_overload = detail::client_overload_counter(&node_.system());

@@ -216,10 +216,8 @@ void write_partitions(sample_writer& out, const metric_sources& from) {
 
 void write_health(sample_writer& out, const metric_sources& from) {
   out.begin("kommander_findings");
-  for (std::size_t i = 0; i < finding_codes; ++i) {
-    auto code = static_cast<finding_code>(i);
-    out.add(from.findings[i], label("code", to_string(code)) + "," + label("severity", to_string(severity_of(code))));
-  }
+  for (std::size_t i = 0; auto [code, severity] : finding_kinds())
+    out.add(from.findings[i++], label("code", to_string(code)) + "," + label("severity", to_string(severity)));
   out.begin("kommander_build_info");
   out.add(1, label("version", from.status.version));
   out.begin("kommander_cluster_info");

@@ -12,6 +12,7 @@
 #include "actors/common/audit.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/common/rejected_connections.hpp"
+#include "actors/diagnosis/finding_kinds.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/transport.hpp"
@@ -37,10 +38,10 @@ struct metric_sources {
   std::vector<link_status> links;
   std::vector<std::string> peers{}; ///< Peer name for each element of `links`.
   rejection_counts rejections{};
-  time_span sync_time{};                               ///< See `wal::sync_time`.
-  std::array<std::uint32_t, finding_codes> findings{}; ///< Number of findings by code.
-  std::uint64_t read_only = 0;                         ///< Number of read-only members.
-  std::uint64_t rejected_by_clients = 0;               ///< Requests shed by in-process clients under overload.
+  time_span sync_time{};                                    ///< See `wal::sync_time`.
+  std::array<std::uint32_t, finding_kind_count> findings{}; ///< Their numbers, in the order of `finding_kinds`.
+  std::uint64_t read_only = 0;                              ///< Number of read-only members.
+  std::uint64_t rejected_by_clients = 0;                    ///< Requests shed by in-process clients under overload.
   access_rejections client_rejections{}, http_rejections{};
   std::vector<resource_usage> client_resources{};
   std::shared_ptr<const http_counters> http = std::make_shared<http_counters>();

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "actors/common/log.hpp"
+#include "actors/common/member_list.hpp"
 #include "actors/common/times.hpp"
 #include "actors/replicated/roster_steps.hpp"
 #include "actors/rpc/call_table.hpp"
@@ -40,7 +41,7 @@ constexpr unsigned relay_tries_max = 3;
 constexpr time_span invalid_message_log_interval = std::chrono::seconds{10};
 
 /// Likewise for join requests from removed nodes, which retry until they are stopped.
-constexpr time_span removed_node_log_interval = std::chrono::minutes{1};
+constexpr time_span rejected_join_log_interval = std::chrono::minutes{1};
 
 template <class T, class... Ts>
 constexpr bool is_one_of = (std::is_same_v<T, Ts> || ...);
@@ -533,8 +534,10 @@ private:
     auto map = step->what == member_step::join ? parts_.links->map() : nullptr;
     if (auto reason = map ? removed_node_error(*map, from) : "";
         !reason.empty()) // the roster would reject it too, but at the cost of an entry
-      return reject_removed_node(call, step->address, std::move(reason));
+      return reject_join(call, step->address, std::move(reason));
     auto duplicate_node = parts_.links->with_disk(without_disk(from));
+    if (step->what == member_step::join && !parts_.links->is_member(duplicate_node) && must_stay_alone(map.get()))
+      return reject_join(call, step->address, second_cluster_error({from, step->address, step->name}));
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (step->what != member_step::join || duplicate_node == from || !parts_.links->is_member(duplicate_node) || !node)
       return propose_member_change(call, std::move(what.change));
@@ -550,9 +553,21 @@ private:
         });
   }
 
-  void reject_removed_node(const served_call& call, const endpoint& address, std::string reason) {
-    if (now() >= removed_node_log_due_) {
-      removed_node_log_due_ = now() + removed_node_log_interval;
+  /// A cluster that has further voters already must be able to replace them, so it only gets `unsafe_member_list`.
+  [[nodiscard]] bool must_stay_alone(const partition_map* map) const {
+    return parts_.bootstraps_alone && (map == nullptr || map->roster.in_role(member_role::voter).size() <= 1);
+  }
+
+  [[nodiscard]] std::string second_cluster_error(const node_info& joiner) const {
+    auto self = parts_.links->describe(parts_.self);
+    return fmt::format("the settings of {0} name no other node, so with an empty disk it would start a second cluster. "
+                       "Restart {0} with this setting, to which you may add further new nodes: {1}",
+                       self.name, initial_members_line({self, joiner}));
+  }
+
+  void reject_join(const served_call& call, const endpoint& address, std::string reason) {
+    if (now() >= rejected_join_log_due_) {
+      rejected_join_log_due_ = now() + rejected_join_log_interval;
       log_->warn("rejected the join of the node that names the address {}: {}", to_string(address), reason);
     }
     end_call(call, control_result{status::unauthorized, {}, {}, std::move(reason)});
@@ -682,7 +697,7 @@ private:
   std::size_t leader_checks_in_flight_ = 0;     ///< Checks in flight.
   std::uint64_t invalid_message_count_ = 0;     ///< Number of invalid messages.
   std::optional<time_point> invalid_logged_at_; ///< Time of the last log line about them.
-  time_point removed_node_log_due_ = time_point::min();
+  time_point rejected_join_log_due_ = time_point::min();
   time_point next_link_check_at_ = time_point::min();
   bool timer_armed_ = false;
 };

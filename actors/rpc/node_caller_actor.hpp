@@ -124,6 +124,8 @@ struct node_caller_parts {
   std::size_t open_max = 4096;
   /// Maximum size of a response, in bytes. Links must accept it.
   std::size_t body_bytes_max = response_bytes_max + (std::size_t{64} << 10);
+  /// True if this node would bootstrap a cluster without asking anyone, were its disk empty. It then admits no second node.
+  bool bootstraps_alone = false;
 };
 
 /// An exit message stops the actor, which first responds to all callers.

@@ -191,18 +191,25 @@ std::string add_nodes(cluster_directory& directory, const directory_options& arg
   if (directory.nodes.empty())
     throw rejection(directory.path_of("nodes") + " has no member that a new node could ask: restore it");
   auto members = setting_line("join", members_text(directory.nodes));
+  auto grows_from_one = directory.nodes.size() == 1;
   auto added = plan_nodes(directory, args);
   std::vector<std::string> targets;
   for (const auto& node : added) {
     write_node(directory, node, members);
     targets.push_back(address_at(node, node.http_port));
   }
+  const auto& first = directory.nodes.front().name;
+  auto rule = first
+              + " admits no node while its settings name only itself, because with an empty disk it would\n"
+                "start a second cluster. ";
   if (auto step = directory.secret_step(); !step.empty())
-    return step;
+    return step + (grows_from_one ? "\n" + rule + "Delete its pod after you have raised the replicas.\n" : "");
+  auto list_step = grows_from_one ? rule + "Once it has run, set this in its server.conf, and restart it:\n  "
+                                  : "Initial members that have all lost their disks would begin a second cluster. To "
+                                    "prevent that,\nset this in their server.conf once the cluster runs, and restart "
+                                    "them one at a time:\n  ";
   return directory.credentials_step() + start_steps(directory, added) + "\nAdd " + join_names(targets)
-         + " to the targets of Prometheus.\n\nInitial members that have all lost their disks would begin a second "
-           "cluster. To prevent that,\n"
-           "set this in their server.conf once the cluster runs, and restart them one at a time:\n  "
+         + " to the targets of Prometheus.\n\n" + list_step
          + setting_line("initial-members", members_text(directory.nodes));
 }
 

@@ -105,11 +105,13 @@ CAF_TEST(a node with another state machine cannot join until it starts with that
   test::temporary_directory files;
   auto first = raft_config::quick();
   first.initial_members = listed("a");
-  started_node a{files, "a", "bank", first};
-  CAF_REQUIRE(a.takes_writes());
+  CAF_REQUIRE(started_node(files, "a", "bank", first).takes_writes());
   auto later = raft_config::quick();
   later.port = test::free_port();
   later.join = first.initial_members;
+  first.initial_members += ",b@127.0.0.1:" + std::to_string(later.port); // a list of one admits nobody
+  started_node a{files, "a", "bank", first};
+  CAF_REQUIRE(a.takes_writes());
   auto members = [&] { return call(a.node, get_membership{}).value().roster.members.size(); };
   {
     auto impatient = later;

@@ -181,6 +181,7 @@ CAF_TEST(a ledger that joins a store is rejected and both log the two machines) 
   cluster servers{serving(true)};
   start_with_ann(servers);
   auto added = servers.add_node();
+  servers.admit_joiners();
   auto output = servers.scratch() / "ledger";
   auto tells = [](const std::string& text) {
     return text.find("serves the state machine \"ledger\", not the state machine \"kv\"") != std::string::npos;

@@ -489,15 +489,47 @@ CAF_TEST(nodes that restored different backups reject each other and an empty di
   });
 }
 
-CAF_TEST(a list without a voter is a finding) {
+CAF_TEST(one node grows to three only with a list that survives the loss of its disk) {
+  with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
+    put_keys(servers, "k", 3);
+    servers.start(servers.add_node());
+    auto list = "n1@" + to_string(servers.raft_address(0)) + ",n2@" + to_string(servers.raft_address(1));
+    for (auto node : {0u, 1u})
+      CAF_REQUIRE(eventually([&] { return contains(servers.output_of(node), "initial-members = " + list); }));
+    CAF_CHECK(!contains(run_script(servers, "kommanderctl member list"), "n2"));
+    servers.admit_joiners();
+    servers.start(servers.add_node());
+    await_command(servers, "test $(kommanderctl member list | grep -c 'up *voter') = 3 && kommanderctl check");
+    await_command(servers, "kommanderctl member can-stop n1");
+    servers.kill(0);
+    fs::remove_all(servers.data_dir(0));
+    servers.start(0);
+    await_keys(servers, "k", 3, 0);
+  });
+}
+
+CAF_TEST(a list without a voter is a finding and critical if it has one node) {
   with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
     CAF_CHECK(!contains(run_script(servers, "kommanderctl health"), "unsafe_member_list"));
+    auto restart = [&](std::vector<std::string> line) {
+      CAF_REQUIRE(servers.terminate(0) == ending{});
+      servers.process(0) = child{{std::move(line), servers.scratch() / "restarted"}};
+    };
+    auto await_finding = [&](const std::string& text, const std::string& severity) {
+      await_command(servers, "kommanderctl health | tr -s '\\n ' ' ' | grep '" + text + "'");
+      await_command(servers, "curl -sS http://" + to_string(servers.http_address(0))
+                               + "/metrics | grep 'unsafe_member_list.,severity=." + severity + ".} 1'");
+    };
+    auto alone = servers.command_line(0);
     servers.start(servers.add_node());
-    await_command(servers, "kommanderctl health | tr -s '\\n ' ' ' | grep 'n1 could start a second cluster.*lacks n2'");
-    CAF_REQUIRE(servers.terminate(0) == ending{});
-    auto line = servers.command_line(0);
-    line.push_back("--join=n2@" + to_string(servers.raft_address(1)));
-    servers.process(0) = child{{line, servers.scratch() / "joined"}};
+    servers.admit_joiners();
+    await_command(servers, "kommanderctl member list | grep 'n2 *up *voter'");
+    servers.start(servers.add_node());
+    await_finding("n1 could start a second cluster.*lacks n3", "warning");
+    restart(alone); // as in a cluster that has grown under release 0.11
+    await_finding("n1 would start a second cluster at once.*initial-members = .*n3@", "critical");
+    alone.push_back("--join=n2@" + to_string(servers.raft_address(1)));
+    restart(alone);
     await_command(servers, "kommanderctl health >found && ! grep unsafe_member_list found");
   });
 }

@@ -212,10 +212,13 @@ CAF_TEST(a call to a paused server ends after the timeout of its request) {
 CAF_TEST(an idle client finds a new member before its only node leaves) {
   cluster servers{store_servers(1)};
   servers.start(0);
+  client{servers}.await_ready(0);
+  auto added = servers.add_node();
+  servers.admit_joiners();
   store_user user{servers, 0};
   CAF_CHECK(user.store.put("users/ann", "Ann").ok());
   CAF_CHECK(user.store.put("users/big", std::string(7 << 20, 'x')).error().code == status::payload_too_large);
-  servers.start(servers.add_node());
+  servers.start(added);
   test::middleman_config config;
   caf::actor_system system{config};
   auto first = connect(system, servers.client_address(0), timeout).value();

@@ -198,7 +198,8 @@ CAF_TEST(host names and the secret follow later nodes and renewals) {
 
 CAF_TEST(a shared host name does not hide that a certificate is for another node or address) {
   tool({"init", directory, "--host-name=ledger", "n1@" + host});
-  tool({"init", directory, "--add", "n2@" + host});
+  auto steps = tool({"init", directory, "--add", "n2@" + host});
+  CAF_CHECK(contains(steps, "n1 admits no node") && contains(steps, "initial-members = n1@" + host));
   start("n1");
   CAF_REQUIRE(logs("n1", "is up"));
   tool({"init", directory, "--renew", "n1@10.0.0.9"});

@@ -114,7 +114,7 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
   auto is_initial = [](const member& x) { return x.asks.empty() && x.finds.empty(); };
   std::string members;
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (is_initial(self) ? is_initial(nodes_[i]) : std::ranges::find(self.asks, i) != self.asks.end())
+    if (is_initial(self) ? is_initial(nodes_[i]) || lists_joiners_ : std::ranges::find(self.asks, i) != self.asks.end())
       members += name_of(i) + "@" + to_string(raft_address(i)) + ",";
   if (!options_.application.empty())
     return application_line(node, members);
@@ -181,6 +181,13 @@ std::size_t cluster::add_node(std::vector<std::string> arguments) {
   for (std::size_t i = 0; i < number && nodes_.back().finds.empty(); ++i)
     nodes_.back().asks.push_back(i);
   return number;
+}
+
+void cluster::admit_joiners() {
+  if (terminate(0) != ending{})
+    throw test_failure{name_of(0) + " does not stop"};
+  lists_joiners_ = true;
+  start(0);
 }
 
 void cluster::move(std::size_t node) {

@@ -83,6 +83,9 @@ public:
   /// Adds a node, which joins when it starts. It asks the current nodes, or finds others according to `arguments`.
   std::size_t add_node(std::vector<std::string> arguments = {});
 
+  /// Restarts the only initial member with a list that has the added nodes too. Until then, it admits none of them.
+  void admit_joiners();
+
   /// Changes the port for other nodes from the next start on. Later command lines name the new port.
   void move(std::size_t node);
 
@@ -144,6 +147,7 @@ private:
   temporary_directory scratch_;
   cluster_options options_;
   std::vector<member> nodes_;
+  bool lists_joiners_ = false;
 };
 
 /// Client in the process of the test. Its functions throw `test_failure` if no response arrives.

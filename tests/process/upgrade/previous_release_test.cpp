@@ -134,6 +134,7 @@ struct deployment : cluster {
     launch_all(program(0));
     start(add_node());
     start(add_node());
+    admit_joiners();
     await_ready();
   }
 };

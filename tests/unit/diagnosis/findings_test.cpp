@@ -22,6 +22,19 @@ CAF_TEST(a healthy cluster has no finding) {
   CAF_CHECK_EQUAL(x.codes(), "");
 }
 
+CAF_TEST(a short list of initial members is critical if one lost disk starts a second cluster) {
+  healthy x;
+  x.node(1).bootstraps_with = {raft_id{1}, raft_id{2}};
+  CAF_CHECK(x.codes() == "unsafe_member_list" && x.judged().findings[0].severity == finding_severity::warning);
+  x.node(1).bootstraps_with = {raft_id{1}};
+  CAF_CHECK(x.codes() == "unsafe_member_list" && x.judged().findings[0].severity == finding_severity::critical);
+  // These members have a `node_id`, so their names would mean other nodes.
+  CAF_CHECK(x.says(unsafe_member_list, "initial-members = 1@10.0.0.1:4000,2@10.0.0.2:4000,3@10.0.0.3:4000"));
+  healthy alone{1};
+  alone.node(1).bootstraps_with = {raft_id{1}};
+  CAF_CHECK_EQUAL(alone.codes(), "");
+}
+
 CAF_TEST(a lost majority names its partitions and members and the fitting remedy) {
   healthy x{4};
   x.place(2, {raft_id{4}});

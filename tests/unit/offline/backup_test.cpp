@@ -55,11 +55,12 @@ struct journal : test::map_rules {
   }
 };
 
-/// Node with data on disk, frequent compaction and an HTTP port.
+/// Node with data on disk, frequent compaction and an HTTP port. `newcomer` completes the list of a single node, so that
+/// others may join it. The address does not matter, because a node that joins introduces itself.
 class stored_node {
 public:
   stored_node(const std::string& name, const std::string& directory, const std::string& others = {},
-              bool keeps_data = true, std::uint32_t version = 1)
+              bool keeps_data = true, std::uint32_t version = 1, const std::string& newcomer = {})
     : port{free_port()} {
     auto settings = raft_config::quick();
     settings.node_name = name;
@@ -67,6 +68,8 @@ public:
     settings.http_port = port;
     settings.data_dir = directory;
     settings.join = others;
+    if (!newcomer.empty())
+      settings.initial_members = member(name) + "," + newcomer + "@127.0.0.1:" + std::to_string(free_port());
     settings.initial_partitions = 2;
     settings.compact_every_operations = 50;
     test::map_options options;
@@ -347,6 +350,18 @@ CAF_TEST(a hold retains the entries after a state until its log is read or its c
   CAF_CHECK_EQUAL(get(second, "state?" + parameter).status, 404);
 }
 
+/// Restarts the restored node m1 with a longer list. Two more nodes join, and have `text` too.
+static void check_growth(const test::temporary_directory& files, const std::string& text) {
+  stored_node one{"m1", files / "new1", {}, true, 1, "m2"};
+  stored_node two{"m2", files / "new2", one.member("m1")};
+  stored_node three{"m3", files / "new3", one.member("m1")};
+  for (auto* node : {&two, &three}) {
+    auto joined = call(node->node, wait_for_join{});
+    CAF_CHECK_EQUAL(joined ? "" : joined.error().message, "");
+    CAF_CHECK_EQUAL(node->read(first, "text"), text);
+  }
+}
+
 CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   test::temporary_directory files{true};
   auto backup = files / "backup";
@@ -374,7 +389,8 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
 
   CAF_CHECK_EQUAL(restore(backup, files / "new1", "m1@127.0.0.1:4000"), 1u);
   may_load = false; // the log is committed before the state machine reports what it holds
-  stored_node one{"m1", files / "new1"};
+  auto restored = std::make_unique<stored_node>("m1", files / "new1");
+  auto& one = *restored;
   CAF_CHECK(test::eventually([&] {
     auto status = call(one.node, get_status{{first, second}});
     return status.ok() && status->partitions.size() == 2 && std::ranges::all_of(status->partitions, [](const auto& x) {
@@ -413,14 +429,8 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   CAF_REQUIRE(written.ok());
   CAF_CHECK(written->index.value() > old_last);
 
-  // Two more nodes join, and have everything.
-  stored_node two{"m2", files / "new2", one.member("m1")};
-  stored_node three{"m3", files / "new3", one.member("m1")};
-  for (auto* node : {&two, &three}) {
-    auto joined = call(node->node, wait_for_join{});
-    CAF_CHECK_EQUAL(joined ? "" : joined.error().message, "");
-    CAF_CHECK_EQUAL(node->read(first, "text"), numbers(last + 1));
-  }
+  restored.reset();
+  check_growth(files, numbers(last + 1));
 }
 
 CAF_TEST(a restored node rejects the later data that its state machine still has) {
@@ -590,7 +600,8 @@ CAF_TEST(a restore notices a file that shrinks after its check) {
 
 CAF_TEST(a leader without a majority does not end the log of a backup) {
   test::temporary_directory files{true};
-  stored_node one{"n1", files / "n1"};
+  CAF_REQUIRE(call(stored_node{"n1", files / "n1"}.node, wait_for_leader{second}).ok());
+  stored_node one{"n1", files / "n1", {}, true, 1, "n2"};
   CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
   auto replica = [&] { return call(one.node, get_partition_status{first}).value(); };
   {
