@@ -156,7 +156,7 @@ constexpr setting_info members[] = {
    "How often the node renews its start record. Other nodes reject a copy of its disk with an older record."},
   {MEMBER(trust_moved_log), any,
    "Let a moved or copied log participate without confirmation by the other voters. Safe only for the newest copy, "
-   "after the old process has stopped."},
+   "after the old process has stopped. It applies once, and again only after a start without it."},
   {MEMBER(join_timeout), timespan,
    "Time without progress after which `wait_for_join` fails and reports what blocks the join."},
 };

@@ -117,12 +117,19 @@ failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const 
   if (!before)
     return before.error();
   auto is_lost = !loss.evidence.empty();
-  auto is_moved = has_moved(*before, now) && !start.trusts_move;
-  if (auto marked = mark_replicas(log, is_lost, is_moved, start.trusts_move, hosted, recovered); !marked)
+  auto was_set = log.get_metadata(trust_used_key);
+  if (!was_set)
+    return was_set.error();
+  auto trusts_move = start.trusts_move && was_set->empty();
+  auto is_moved = has_moved(*before, now) && !trusts_move;
+  if (auto marked = mark_replicas(log, is_lost, is_moved, trusts_move, hosted, recovered); !marked)
     return marked;
   auto logger = component_logger("raft");
-  if (start.trusts_move)
-    logger->warn("trust_moved_log is set, so a copy of this disk could lose entries: remove it for the next start");
+  if (trusts_move)
+    logger->warn("trust_moved_log is set, so this start trusts the log. It applies only once: remove it");
+  else if (start.trusts_move)
+    logger->warn("trust_moved_log is ignored, because it was set at the last start too, and applies only once: remove "
+                 "it. It applies again after a start without it");
   if (is_moved)
     logger->warn("the log has moved, or is a copy; its last start was at {}. Each replica takes part when the other "
                  "voters have responded to it",
@@ -133,11 +140,15 @@ failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const 
     if (auto forgotten = log.clear_loss(); !forgotten)
       return forgotten;
   }
-  if (!stored->empty() && *before == now)
-    return done{};
-  std::string text;
-  byte_writer{text}.formatted(now);
-  return log.set_metadata(start_location_key, text);
+  if (stored->empty() || *before != now) {
+    std::string text;
+    byte_writer{text}.formatted(now);
+    if (auto written = log.set_metadata(start_location_key, text); !written)
+      return written;
+  }
+  // This comes last, so that a crash cannot use up the trust before it has taken effect.
+  auto is_set = start.trusts_move ? "1" : "";
+  return *was_set == is_set ? done{} : log.set_metadata(trust_used_key, is_set);
 }
 
 } // namespace kommander

@@ -16,6 +16,10 @@ namespace kommander {
 /// Metadata key for where the node last started.
 inline constexpr const char* start_location_key = "place";
 
+/// Metadata key that has a value if `trust_moved_log` was set at the last start. A copy of the log inherits it, so a
+/// forgotten setting trusts no later copy.
+inline constexpr const char* trust_used_key = "trust_used";
+
 struct start_location {
   std::string address; ///< The node's configured address.
   log_fingerprint files;

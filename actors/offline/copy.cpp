@@ -32,7 +32,8 @@ failure_or<std::vector<std::string>> metadata_keys(wal& log) {
     return recoveries.error();
   for (std::uint32_t i = 1; i <= *recoveries; ++i)
     keys.push_back(recovery_report_key(i));
-  keys.insert(keys.end(), {start_location_key, superseded_key, broken_imports::name, field_orders::name});
+  keys.insert(keys.end(),
+              {start_location_key, trust_used_key, superseded_key, broken_imports::name, field_orders::name});
   return keys;
 }
 

@@ -70,6 +70,18 @@ CAF_TEST(the replicas of a moved log stay unconfirmed over restarts until the op
   CAF_CHECK(node.start("second:1") && node.is_marked(false, false));
 }
 
+CAF_TEST(a forgotten trust covers no later copy until the node has started without it) {
+  guarded_log node;
+  node.log.files = {7, 8};
+  CAF_CHECK(node.start("second:1", true) && node.is_marked(false, false));
+  CAF_CHECK(node.start("second:1", true) && node.is_marked(false, false));
+  node.log.files = {9, 10};
+  CAF_CHECK(node.start("third:1", true) && node.is_marked(false, true));
+  CAF_CHECK(node.start("third:1", true) && node.is_marked(false, true));
+  CAF_CHECK(node.start("third:1") && node.is_marked(false, true));
+  CAF_CHECK(node.start("third:1", true) && node.is_marked(false, false));
+}
+
 CAF_TEST(the quarantine of all replicas is durable before the log forgets its loss) {
   guarded_log node;
   node.log.lost = {"the end is lost", false};

@@ -50,8 +50,13 @@ std::string world::start(raft_id number, const endpoint& address, const std::str
     return id.error().message;
   self.id = *id;
   std::map<partition_id, recovered_partition> recovered{{system_partition, *self.log->recover({})}};
-  require(guard_replicas(*self.log, {*id, to_string(address), trusts_moves}, {}, recovered).ok(),
-          "a process cannot read its own disk");
+  auto guard = [&](bool trusts) {
+    require(guard_replicas(*self.log, {*id, to_string(address), trusts}, {}, recovered).ok(),
+            "a process cannot read its own disk");
+  };
+  guard(false);
+  if (trusts_moves) // the setting applies only after a start without it
+    guard(true);
   auto cluster = read_cluster(*self.log);
   auto starts = record_start(*self.log);
   auto known = parse_known_starts(self.store->metadata[known_starts_key]);
