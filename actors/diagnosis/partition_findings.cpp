@@ -203,9 +203,13 @@ void check_zone_majority(const cluster_view& view, const partition_view& partiti
               "the cluster need not survive the loss of a zone, remove the setting zone.");
 }
 
-stall_cause cause_of(compaction_blocker blocker) {
+stall_cause cause_of(compaction_blocker blocker, partition_id partition) {
   switch (blocker) {
     case compaction_blocker::no_durable_index:
+      if (partition == system_partition)
+        return {"it has entries of the application, whose state machine exports no state or reports no durable index",
+                "Use a full_state_machine that reports its durable index, or write to other partitions. Until then, "
+                "the log grows."};
       return {"the state machine reports no durable index, and there is no new checkpoint",
               "Let the state machine report its durable index, or propose checkpoints. Until then, the log grows."};
     case compaction_blocker::machine_lags:
@@ -267,7 +271,7 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
             "{has|have} used 80 % of the " + std::to_string(counted_sessions_max) + " sessions that count from 1.",
             "Use the client, or begin the sequence of a session at the current time in microseconds since 1970. These "
             "sessions end an hour after their last request.");
-  if (auto cause = cause_of(replica.compaction);
+  if (auto cause = cause_of(replica.compaction, id);
       replica.compaction_stalled_for >= stall_threshold && !cause.text.empty())
     out.add(finding_code::compaction_stalled, node, id, where + " {is|are} not compacted: " + cause.text + ".",
             cause.remedy);

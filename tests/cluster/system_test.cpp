@@ -75,7 +75,50 @@ void fill(test_cluster& nodes, partition_id partition) {
   CAF_REQUIRE(nodes.status_of(nodes.leader_of(partition), partition).first > log_index{40});
 }
 
+/// Only an erasure takes the entries of a state machine without an export out of partition 0.
+void fill_and_erase(test_cluster& nodes) {
+  for (auto i = 0; i < 60; ++i)
+    nodes.propose_with_retry(zero, "put", "value " + std::to_string(i));
+  CAF_MESSAGE(nodes.await(nodes.ask<operation_result>(nodes.node(1), erase_deleted{})).reason);
+  for (auto number : nodes.up())
+    CAF_REQUIRE(nodes.status_of(number, zero).first > log_index{40});
+}
+
 } // namespace
+
+CAF_TEST(the entries of partition 0 reach a node that joins although no state machine exports them) {
+  for (auto has_compacted_before : {false, true}) {
+    std::map<std::size_t, std::size_t> received; // by node, since its last start
+    auto make = [&](caf::actor_system& system, std::size_t number) -> machine_handle {
+      auto take = [&count = received[number] = 0](const apply_entries& x) {
+        count += x.partition ? 0 : x.entries.size();
+        return applied{x.entries.back().index, {}};
+      };
+      return system.spawn([=](state_machine::pointer) -> state_machine::behavior_type { return {take, no_queries}; });
+    };
+    test_cluster nodes{make, often_compacted()};
+    nodes.start_all();
+    auto is_compacted = [&](std::size_t number) { return nodes.status_of(number, zero).first > log_index{1}; };
+    while (has_compacted_before && !std::ranges::all_of(nodes.up(), is_compacted))
+      CAF_REQUIRE(create(nodes, 1).code == status::success);
+    for (auto i = 0; i < 60; ++i)
+      nodes.propose_with_retry(zero, "put", "value " + std::to_string(i));
+    for (auto number : nodes.up()) // the rule must follow from the log alone
+      nodes.crash(number);
+    nodes.start_all();
+    for (auto i = 0; i < 2; ++i) { // the second node joins through the first one
+      auto number = nodes.add_node();
+      CAF_REQUIRE(nodes.start(number).ok());
+      CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
+      CAF_REQUIRE_EQUAL(nodes.status_of(number, zero).failure, "");
+      nodes.wait_until([&] { return received[number] == 60; }, "the new node gets all entries");
+      CAF_CHECK_EQUAL(is_compacted(number), has_compacted_before);
+      for (std::size_t old = 1; i == 0 && old <= 3; ++old)
+        CAF_REQUIRE_EQUAL(nodes.await(nodes.ask<membership_result>(nodes.node(old), leave_cluster())).reason, "");
+    }
+    CAF_CHECK(nodes.status_of(4, zero).compaction == compaction_blocker::no_durable_index);
+  }
+}
 
 CAF_TEST(application data on partition 0 reaches a node that joins through a snapshot) {
   std::vector<std::shared_ptr<vault_disk>> disks;
@@ -100,7 +143,7 @@ CAF_TEST(the map and the roster reach a node that joins although no state machin
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
   test_cluster nodes{make, often_compacted()};
   nodes.start_all();
-  fill(nodes, zero);
+  fill_and_erase(nodes);
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
   CAF_CHECK_EQUAL(join_of(nodes, number).reason, "");
@@ -122,7 +165,7 @@ CAF_TEST(the last member with the data of partition 0 leaves only if it is stopp
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
   test_cluster nodes{make, often_compacted()};
   nodes.start_all();
-  fill(nodes, zero);
+  fill_and_erase(nodes);
   for (auto i = 0; i < 2; ++i) {
     auto number = nodes.add_node();
     CAF_REQUIRE(nodes.start(number).ok());

@@ -81,7 +81,7 @@ bool compaction_core::continue_erasure() noexcept {
 std::optional<compaction_core::step> compaction_core::next() {
   if (step_running_ || retry_at_)
     return std::nullopt;
-  if (auto floor = machine_persisted_index())
+  if (auto floor = machine_persisted_index(); floor && (!is_record_frozen_ || erasure_.index > record_index_))
     for (; !captures_.empty() && captures_.front().index <= *floor; captures_.pop_front())
       unwritten_record_ = std::move(captures_.front());
   step result{unwritten_record_, {}, has_failed_};
@@ -159,7 +159,7 @@ compaction_limit compaction_core::limit() const noexcept {
     auto holds_next = [this](const auto& each) { return each.second <= boundary_ + 1; };
     return std::ranges::any_of(holds_, holds_next) ? compaction_limit::hold : compaction_limit::tail;
   }
-  if (!internal_prefix_ && !durable_index_.value_or(log_index{}))
+  if (is_record_frozen_ || (!internal_prefix_ && !durable_index_.value_or(log_index{})))
     return compaction_limit::no_durable_index;
   // A state machine that saves periodically always lags a little, even once the partition is idle.
   return exceeds(entries_since_pass_ / 2, bytes_since_pass_ / 2) ? compaction_limit::machine : compaction_limit::none;

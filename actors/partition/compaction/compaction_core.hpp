@@ -65,6 +65,11 @@ public:
     internal_prefix_ = index;
   }
 
+  /// While frozen, only an erasure replaces the state record, so the log keeps all entries after it.
+  void freeze_record(bool is_frozen) noexcept {
+    is_record_frozen_ = is_frozen;
+  }
+
   /// Sets the durable index reported at startup, which may exceed the handled index.
   void set_durable_index(log_index durable) {
     durable_index_ = durable;
@@ -215,6 +220,7 @@ private:
   bool step_running_ = false;
   bool held_back_ = false; ///< The last pass left removable entries behind.
   bool urgent_ = false;
+  bool is_record_frozen_ = false;
   bool has_failed_ = false;                        ///< True from a failed write until a successful one.
   std::optional<time_point> retry_at_;             ///< End of the backoff after a failed write.
   std::optional<state_snapshot> unwritten_record_; ///< State record that may not be on disk yet.

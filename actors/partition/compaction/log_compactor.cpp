@@ -11,14 +11,24 @@ void log_compactor::after_delivery() {
   compact();
 }
 
+void log_compactor::on_state_record(const state_snapshot& record) {
+  if (replica_.id || machine_.handles.full)
+    return;
+  auto state = record.index ? replicated_state::decode(record.data) : std::nullopt;
+  internal_record_ = state && state->last_delivered() ? std::nullopt : std::optional{record};
+}
+
 void log_compactor::compact() {
+  plan.freeze_record(record_before_kept_entries() != nullptr);
   if (replica_.is_running() && plan.is_due())
     choose_tail();
   while (auto next = replica_.is_running() ? plan.next() : std::nullopt) {
     pending_state_record_ = std::move(next->record);
-    if (pending_state_record_) // results have arrived since the capture
+    if (pending_state_record_) { // results have arrived since the capture
       pending_state_record_->data =
         machine_.delivery.complete(pending_state_record_->data, pending_state_record_->index);
+      on_state_record(*pending_state_record_);
+    }
     auto before = replica_.core().log().boundary();
     if (next->up_to)
       replica_.step(compact_input{next->up_to});
@@ -79,7 +89,9 @@ void log_compactor::choose_history() {
 
 void log_compactor::install(replicated_state state) {
   pending_state_record_.reset(); // its index is below the new boundary
-  storage_.set_snapshot_state_record({state.index(), state.encode()});
+  state_snapshot record{state.index(), state.encode()};
+  on_state_record(record);
+  storage_.set_snapshot_state_record(std::move(record));
   plan.installed(state.index(), state.checkpoint());
   machine_.delivery.installed(std::move(state));
 }

@@ -26,7 +26,9 @@ public:
       tail_{parts, parts.tails},
       history_{parts, parts.history},
       follower_grace_{parts.log_tail_grace},
-      admission_{parts.admission} {}
+      admission_{parts.admission} {
+    on_state_record(parts.recovered.kept.value_or(state_snapshot{}));
+  }
 
   void handle(const retain& request, const responder<operation_result>& reply_to);
   void handle(const retain_for_client& request, const responder<operation_result>& reply_to);
@@ -77,6 +79,13 @@ public:
   /// Replaces the replicated state. The log continues after its index.
   void install(replicated_state state);
 
+  /// Partition 0 sends its snapshots even if the state machine exports nothing, because every node needs the map. The
+  /// application's entries can then reach a new replica only through the log. So the log keeps them, and a snapshot is
+  /// the last state record before them, which this returns. Null in all other cases.
+  [[nodiscard]] const state_snapshot* record_before_kept_entries() const noexcept {
+    return internal_record_ && machine_.state().last_delivered() ? &*internal_record_ : nullptr;
+  }
+
   /// True if compaction needs no ticks.
   [[nodiscard]] bool is_idle() const noexcept {
     return !tail_.retains_entries() && plan.limit() != compaction_limit::failed_write;
@@ -98,6 +107,7 @@ private:
   void hold_for(const consumer& client, hold_id id, log_index index);
   void end_hold(hold_id id);
   void charge_client_holds();
+  void on_state_record(const state_snapshot& record);
 
   local_replica& replica_;
   machine_driver& machine_;
@@ -110,6 +120,9 @@ private:
   std::uint64_t history_bytes_ = 0; ///< Last choice of `history_`.
   time_span follower_grace_;        ///< No entries are retained for a follower that is silent this long.
   std::optional<state_snapshot> pending_state_record_; ///< State record that the current step writes.
+  /// The latest state record of partition 0, if it covers no entry of a state machine that cannot export. Index 0: the
+  /// log has no record yet.
+  std::optional<state_snapshot> internal_record_;
   std::map<caf::actor_addr, hold_id> hold_owners_;
   hold_id last_hold_id_ = 0;
   admission_ptr admission_;

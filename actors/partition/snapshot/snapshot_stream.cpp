@@ -35,9 +35,9 @@ bool snapshot_export::has_unstarted_export() const noexcept {
   return std::ranges::any_of(sessions_, [](const auto& x) { return !x.second.begun; });
 }
 
-void snapshot_export::begin(log_index index, const bytes& state) {
+void snapshot_export::begin(log_index index, const bytes& state, bool skips_copies) {
   for (auto& [id, stream] : sessions_) {
-    if (stream.begun)
+    if (stream.begun || (skips_copies && !id.first))
       continue;
     stream.begun = true;
     stream.index = index;

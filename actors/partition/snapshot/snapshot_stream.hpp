@@ -42,7 +42,8 @@ public:
   [[nodiscard]] bool has_unstarted_export() const noexcept;
 
   /// Starts all waiting exports. `state` is the replicated state as of `index`, and everything up to it is handled.
-  void begin(log_index index, const bytes& state);
+  /// `skips_copies` leaves those waiting that are not for a peer.
+  void begin(log_index index, const bytes& state, bool skips_copies = false);
 
   void on_response(raft_id peer, snapshot_session session, const response& reply);
 

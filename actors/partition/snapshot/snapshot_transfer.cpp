@@ -97,6 +97,11 @@ void snapshot_transfer::continue_exports() {
     }
     exports_.read(read);
   }
+  if (const auto* record = compactor_.record_before_kept_entries();
+      record != nullptr && record->index && exports_.has_unstarted_export()) {
+    exports_.begin(record->index, record->data, /*skips_copies=*/true);
+    replica_.schedule_flush(); // entries may have waited for this
+  }
   // An export starts when the state machine has applied exactly the entries in the replicated state.
   auto at = machine_.settled();
   auto is_idle = machine_.exports_metadata_only() || (machine_.is_delivering() && machine_.delivery.is_idle());
