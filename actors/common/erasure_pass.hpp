@@ -8,7 +8,7 @@ namespace kommander {
 
 /// One round of work on all replicas. Each includes the ones before it. The numbers are part of the wire format.
 enum class erasure_pass : std::uint8_t {
-  unknown,      ///< The request is from release 0.10, which would ignore the survivors.
+  unknown,      ///< No pass has been requested.
   settle,       ///< Waits for work in flight, which may still copy deleted data to another partition.
   keep_results, ///< Compacts the log, and reports stored results as survivors.
   drop_results, ///< Drops them instead.

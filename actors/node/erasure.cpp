@@ -18,12 +18,6 @@ constexpr time_span erasure_log_interval = std::chrono::seconds{10};
 /// Limit on the erasures that one node drives.
 constexpr std::size_t erasures_max = 16;
 
-/// The format that introduced `erasure_request::pass`.
-constexpr std::uint8_t erasure_format = 3;
-
-constexpr std::string_view outdated_eraser =
-  "runs release 0.10, which overlooks copies of deleted data, and needs an upgrade";
-
 control_result erasure_reply(status code, std::string reason = {}) {
   return {code, {}, {}, std::move(reason)};
 }
@@ -128,13 +122,9 @@ void erasure_driver::poll(const std::shared_ptr<run>& current) {
   for (const auto& operation : map->operations)
     if (!request.rewrites_files && !is_over(operation.phase))
       merge_reply(round, "operation " + to_string(operation.id), status::pending, "it is still changing partitions");
-  for (const auto& member : map->roster.members) {
-    auto name = node_.links->short_name(member.id);
+  for (const auto& member : map->roster.members)
     if (member.format < peer_format_min)
-      merge_reply(round, name, status::pending, "it has not reported its release yet");
-    else if (member.format < erasure_format)
-      merge_reply(round, name, status::errored, fmt::format("it {}", outdated_eraser));
-  }
+      merge_reply(round, node_.links->short_name(member.id), status::pending, "it has not reported its release yet");
   if (round.code != status::success)
     return;
   for (const auto& member : map->roster.members) {
@@ -186,8 +176,6 @@ struct local_eraser::rewrite {
 caf::result<control_result> local_eraser::on_request(const erasure_request& request) {
   if (!node_.is_running())
     return stopping<control_result>();
-  if (request.pass == erasure_pass::unknown)
-    return erasure_reply(status::errored, fmt::format("the node that has received the request {}", outdated_eraser));
   if (node_.disk->is_full())
     return erasure_reply(status::disk_full, "its disk is full: " + node_.disk->facts().shortage);
   if (node_.config.compact_every_operations == 0)

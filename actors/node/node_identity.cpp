@@ -62,7 +62,7 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
   // The map's format is not enough: a new cluster has format 1 until all of its members have started.
   if (peer.format < peer_format_min)
     return fmt::format("it has an older release, which reads formats up to {}, but a peer must read format {}: "
-                       "upgrade all members to Kommander 0.10 first",
+                       "upgrade all members to Kommander 0.11 first",
                        peer.format, peer_format_min);
   static const partition_map no_map;
   if (auto reason = outdated_node_error(peer.format, peer.machine_version, map != nullptr ? *map : no_map);

@@ -377,8 +377,6 @@ private:
     if (node_.is_running()) {
       result.maintenance = notifier_.is_drained();
       result.joined = leadership_.votes().are_complete && has_assigned_replicas(*node_.links->map(), node_.self.id);
-      if (auto map = node_.links->map(); !map || map->format < 3) // the requester may run release 0.10
-        result.cpu = {};
     }
     return result;
   }

@@ -19,7 +19,7 @@ struct connector_result {
   std::string problem = {};           ///< Cause of the failure.
   node_info found = {};               ///< Identity reported by the node. Id 0: not requested.
   bool is_rejected = false;           ///< True if the node is reachable but rejects the client's credential.
-  std::string random_cluster_id = {}; ///< Empty after a failure, and for a node of release 0.10.
+  std::string random_cluster_id = {}; ///< Empty after a failure, and for a node without a cluster.
 };
 
 } // namespace kommander

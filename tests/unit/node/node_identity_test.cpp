@@ -51,10 +51,10 @@ CAF_TEST(a node that is two releases behind is rejected even if the cluster has 
   auto self = first_node();
   auto map = two_members();
   auto peer = identity(5);
-  peer.format = map.format = 1;
-  CAF_CHECK(says(self.check_peer(peer, second_address, &map), "upgrade all members to Kommander 0.10 first"));
-  CAF_CHECK(says(self.check_peer(peer, second_address, nullptr), "reads formats up to 1"));
-  peer.format = 2;
+  peer.format = map.format = 2;
+  CAF_CHECK(says(self.check_peer(peer, second_address, &map), "upgrade all members to Kommander 0.11 first"));
+  CAF_CHECK(says(self.check_peer(peer, second_address, nullptr), "reads formats up to 2"));
+  peer.format = 3;
   CAF_CHECK_EQUAL(self.check_peer(peer, second_address, &map), "");
 }
 

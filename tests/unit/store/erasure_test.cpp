@@ -330,15 +330,6 @@ CAF_TEST(the results of sessions and decisions fail an erasure unless it may dro
   x.check_replicas();
 }
 
-CAF_TEST(a member rejects an erasure that an older release drives) {
-  cluster_test::test_cluster x{cluster_test::spawn_idle_machine};
-  x.start_all();
-  auto member = caf::actor_cast<cafx::typed<control_result(erasure_request)>>(x.node(1));
-  auto reply = x.await(x.ask<control_result>(member, erasure_request{1, {}}));
-  CAF_CHECK(reply.code == status::errored);
-  check_blocker(reply.reason, "needs an upgrade");
-}
-
 CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts nor a name) {
   customer_cluster x;
   x.call<customer>(marker, enroll{marker}).value();
