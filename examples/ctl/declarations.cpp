@@ -716,7 +716,13 @@ private:
     auto& salvage = add_copy(backup, "salvage", "Build a backup from the survivors of lost majorities", salvage_cluster,
                              "New directory for the backup");
     salvage.get_option("DIR")->check(reject_pipe);
-    salvage.add_flag("--latest", out_.prefers_latest, "Keep every surviving entry, even if that is inconsistent");
+    auto add_cut = [&](const char* name, salvage_cut cut, const char* text) {
+      return salvage.add_flag_callback(
+        name, [&out = out_, cut] { out.cut = cut; }, text);
+    };
+    add_cut("--latest", salvage_cut::latest, "Keep every surviving write, even if that is inconsistent")
+      ->excludes(
+        add_cut("--consistent", salvage_cut::consistent, "End all partitions at one time, and drop later writes"));
     salvage.add_flag("--force", out_.force, "Give up the partitions that have no surviving replica");
     salvage.footer("Start all nodes that still have their disk, and stop the clients. Then restore the result.");
     auto& check_command = add(backup, "check", "Verify a backup or an archive, and list its restorable times",

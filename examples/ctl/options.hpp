@@ -60,6 +60,13 @@ struct send_all_options {
   std::uint64_t failures_max = 100; ///< A run stops once this many of its messages were not applied. 0: unlimited.
 };
 
+/// Where `backup salvage` ends the partitions.
+enum class salvage_cut {
+  unchosen,   ///< Fails if the two below keep different writes.
+  consistent, ///< All at one time, which may drop writes that have survived.
+  latest,     ///< Each at its last surviving entry.
+};
+
 /// Options of `backup export`.
 struct export_options {
   std::string output;            ///< A new file, or a new directory for JSON lines.
@@ -130,7 +137,7 @@ struct options {
   std::string directory;   ///< Directory of a backup or an archive. "-": standard input or output.
   std::uint64_t until = 0; ///< Time to restore to, in milliseconds since 1970. 0: the latest.
   std::optional<std::chrono::milliseconds> keep; ///< How far an archive must reach back. Unset: it keeps everything.
-  bool prefers_latest = false; ///< True if a salvage keeps all surviving entries, even if a common cut exists.
+  salvage_cut cut = salvage_cut::unchosen;
   bool force = false;
   bool drop_results = false;
   key_options store;

@@ -6,6 +6,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <fstream>
 #include <future>
 #include <iostream>
 
@@ -54,6 +55,20 @@ struct survivors {
   }
 };
 
+/// Counts the application's entries in a log file, from this offset on.
+std::uint64_t count_writes(const std::string& path, std::uint64_t offset) {
+  std::ifstream file{path, std::ios::binary};
+  file.seekg(static_cast<std::streamoff>(offset));
+  std::uint64_t count = 0;
+  for (std::string line; std::getline(file, line);) {
+    auto kind = nlohmann::json::parse(line).at("kind").get<std::string>();
+    count += kind == "command" || kind == "prepared" || kind == "decision" ? 1 : 0;
+  }
+  if (!file.eof())
+    throw rejection("no backup: cannot read " + path);
+  return count;
+}
+
 class salvage {
 public:
   explicit salvage(const options& opts) : opts_{opts} {}
@@ -82,7 +97,7 @@ public:
         value_or_exit(backup.writer.drop_partition(id));
     }
     copier_.status_line.show("verifying");
-    auto sealed = backup.writer.seal_salvage(backup.milliseconds, incomplete_, opts_.prefers_latest);
+    auto sealed = backup.writer.seal_salvage(backup.milliseconds, incomplete_, opts_.cut == salvage_cut::latest);
     if (!sealed && sealed.error().code == status::errored)
       throw rejection(sealed.error().message
                       + ". The surviving copies of the map and of that partition are from different times. Start "
@@ -90,7 +105,9 @@ public:
     value_or_exit(std::move(sealed));
     copier_.status_line.end();
     auto report = backup.writer.report();
-    describe_losses(backup, report);
+    auto dropped = describe_dropped_writes(backup, report);
+    require_choice(report, dropped);
+    describe_losses(backup, report, dropped);
     return report;
   }
 
@@ -171,7 +188,39 @@ private:
         fmt::format("copying {}: {} %", pluralize(total, "partition"), 100 * copied_.size() / total));
   }
 
-  void describe_losses(const open_backup& backup, backup_report& report) {
+  /// Returns such words as "3 surviving writes (1 in partition 1, 2 in partition 4)", or none if all are in the backup.
+  [[nodiscard]] std::string describe_dropped_writes(const open_backup& backup, const backup_report& report) const {
+    std::uint64_t total = 0;
+    std::vector<std::string> counts;
+    for (auto id : copied_) {
+      auto kept = std::ranges::find(report.partitions, id, &backup_partition::partition);
+      auto is_kept = kept != report.partitions.end(); // otherwise it is younger than the cut
+      if (backup.writer.next_index(id) == (is_kept ? kept->last : log_index{}) + 1 || (!is_kept && report.doubt))
+        continue;
+      if (auto count = count_writes(log_file_of(opts_.directory, id), is_kept ? kept->log_bytes : 0); count > 0) {
+        total += count;
+        counts.push_back(fmt::format("{} in partition {}", count, id.value()));
+      }
+    }
+    return total == 0 ? "" : fmt::format("{} ({})", pluralize(total, "surviving write"), join(counts, ", "));
+  }
+
+  /// Only the operator knows whether the application suffers more from lost writes or from half of a transfer.
+  void require_choice(const backup_report& report, const std::string& dropped) const {
+    if (opts_.cut == salvage_cut::consistent && report.doubt)
+      throw rejection("no backup: --consistent needs a time at which all partitions are complete, but the survivors "
+                      "have none. Start further nodes, restore a backup, or accept an inconsistent one with --latest");
+    if (opts_.cut != salvage_cut::unchosen || dropped.empty())
+      return;
+    throw rejection(fmt::format(
+      "no backup: a consistent one would drop writes that have survived. Repeat the command with one of:\n"
+      "  --latest      keeps all that has survived. If only the lost disks had some write after {0}, other partitions "
+      "may still have its effects: a message between actors may then be lost or repeated\n"
+      "  --consistent  ends all partitions at {0}, and so drops {1}",
+      format_precise_time(report.milliseconds), dropped));
+  }
+
+  void describe_losses(const open_backup& backup, backup_report& report, const std::string& dropped) {
     auto& warnings = report.warnings;
     if (!missing_.empty())
       warnings.push_back(
@@ -187,14 +236,9 @@ private:
       warnings.push_back(fmt::format("Partition {} has lost its majority. Its best copy, on {}, ends at {}", id.value(),
                                      cluster_.name_of(found_.at(id).replicas.front().node),
                                      format_precise_time(backup.writer.last_time(id))));
-    std::uint64_t dropped = 0;
-    for (const auto& each : report.partitions)
-      dropped += backup.writer.next_index(each.partition).value() - 1 - each.last.value();
-    if (dropped > 0)
-      warnings.push_back(fmt::format(
-        "This consistent backup omits all writes after {}, including {} {} that survived. To keep them, and "
-        "accept an inconsistent backup, add --latest",
-        format_precise_time(report.milliseconds), dropped, dropped == 1 ? "entry" : "entries"));
+    if (!dropped.empty())
+      warnings.push_back(fmt::format("This consistent backup omits all writes after {}, including {}",
+                                     format_precise_time(report.milliseconds), dropped));
   }
 
   const options& opts_;

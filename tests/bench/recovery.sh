@@ -64,7 +64,7 @@ kill -STOP "${pids[0]}"
 timed "backup create while a node hangs" kommanderctl backup create second
 rm -r second
 kill -9 "${pids[@]:0:2}"
-timed "backup salvage without two nodes" kommanderctl backup salvage salvaged
+timed "backup salvage without two nodes" kommanderctl backup salvage salvaged --latest
 stop_nodes
 rm -r salvaged data
 

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <future>
 #include <random>
+#include <regex>
 
 #include "examples/durable/bank.hpp"
 #include "tests/process/kv/shell.hpp"
@@ -271,7 +272,7 @@ CAF_TEST(a salvage has the exact total after each pair of lost disks) {
         servers.kill(other);
         load.pause_after(200); // otherwise a slow round lengthens the logs, which slows down the next one
         auto backup = "backup=" + servers.scratch() / ("salvage-" + std::to_string(10 * one + other));
-        script salvage{servers, backup + "\n" + handbook_block("recovery-salvage"), other_than(one, other)};
+        script salvage{servers, backup + "\nkommanderctl backup salvage $backup --consistent", other_than(one, other)};
         CAF_REQUIRE_EQUAL(salvage.status(bank_salvage_timeout), 0);
         CAF_CHECK(contains(salvage.output(), "Consistent backup"));
         servers.start(one);
@@ -279,6 +280,33 @@ CAF_TEST(a salvage has the exact total after each pair of lost disks) {
         CAF_CHECK_EQUAL(restored_total(1 + other % 2, "recovery-restore", backup), bank_accounts * opening_cents);
         await_command(servers, "kommanderctl member can-stop n1 && kommanderctl member can-stop n2");
       }
+  });
+}
+
+CAF_TEST(a salvage asks before it drops writes that have survived) {
+  auto options = store_nodes(3);
+  options.partitions = 2;
+  with_ready_cluster(options, [](cluster& servers, client&) {
+    put_keys(servers, "early", 20);
+    await_command(servers, "for i in $(seq 30); do kommanderctl put late/key $i; done"); // one partition stays idle
+    await_command(servers, "kommanderctl check");
+    servers.kill(0);
+    servers.kill(1);
+    auto backup = "backup=" + servers.scratch() / "salvage";
+    auto question = run_script(servers, backup + "\n" + handbook_block("recovery-salvage"), 1, 2);
+    CAF_CHECK(contains(question, "--latest") && contains(question, "--consistent"));
+    std::smatch count;
+    CAF_REQUIRE(std::regex_search(question, count, std::regex{R"(drops ((\d+) surviving writes))"}));
+    CAF_CHECK(std::stoi(count[2]) >= 30);
+    CAF_CHECK(fs::is_empty(servers.scratch() / "salvage"));
+    run_script(servers, "kommanderctl backup salvage cut --consistent --latest", 2, 2);
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup salvage cut --consistent", 0, 2), count[1].str()));
+    run_script(servers, "kommanderctl backup salvage salvage --latest", 0, 2);
+    cluster restored{store_nodes(1)};
+    restore_each(restored, "recovery-restore", backup);
+    restored.start_all();
+    await_keys(restored, "early", 20);
+    CAF_CHECK_EQUAL(run_script(restored, "kommanderctl get late/key"), "30");
   });
 }
 
@@ -295,6 +323,7 @@ CAF_TEST(a salvage without a common cut keeps every key and says that it is inco
     servers.kill(0);
     servers.kill(1);
     auto backup = "backup=" + servers.scratch() / "salvage";
+    CAF_CHECK(contains(run_script(servers, "kommanderctl backup salvage salvage --consistent", 1, 2), "--latest"));
     CAF_CHECK(contains(run_script(servers, backup + "\n" + handbook_block("recovery-salvage"), 0, 2), "INCONSISTENT"));
     CAF_CHECK(contains(run_script(servers, "kommanderctl backup check salvage"), "INCONSISTENT"));
     cluster restored{store_nodes(3)};
