@@ -7,8 +7,7 @@
 
 namespace kommander {
 
-/// Key of the durable actors' schema in the cluster metadata. A restore pauses every cluster that has one. Unlike the name
-/// of the state machine, it is part of the data, so no backup lacks it.
+/// Key of the durable actors' schema in the cluster metadata.
 inline constexpr const char* durable_schema_key = "durable.schema";
 
 /// Key of the `restore_status` in the cluster metadata. With the schema, the suspensions and the indexes, it takes the

@@ -331,7 +331,6 @@ static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, ra
   if (!opened)
     return opened.error();
   (*opened)->complete(parts);
-  parts.wal = durable::with_adoption_check(std::move(parts.wal), directory.string());
   auto node = spawn_raft(system, config, std::move(parts), (*opened)->machine());
   if (!node)
     return node.error();

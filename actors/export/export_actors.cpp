@@ -14,7 +14,8 @@ durable::schema schema_in(const backup_report& report) {
   auto stored = report.map.metadata.find(durable_schema_key);
   if (stored == report.map.metadata.end())
     throw invalid_argument(fmt::format("the backup is of the state machine \"{}\", and has no schema: an export needs "
-                                       "durable actors of Kommander 0.10 or later",
+                                       "durable actors. If they are from Kommander 0.9, restore the backup, start the "
+                                       "application on it, and take a new one",
                                        report.machine_name));
   return durable::value_or_throw(decode<durable::catalog>(stored->second.content)).known;
 }

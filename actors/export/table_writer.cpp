@@ -94,7 +94,7 @@ std::string message_root(const durable_id& receiver, const packed& message) {
   return fmt::format("message {}.{}", receiver.type, message.type);
 }
 
-/// Release 0.10 adopted the states of 0.9 unchecked. Until such a state is saved again, it has a hash of each field name.
+/// A state with a `layout` predates the schema, so only its name hashes reveal a moved field.
 bool has_moved_field(const stored_type& state, const std::string& layout) {
   constexpr std::size_t hash_bytes = 2;
   std::vector<std::string> hashes;

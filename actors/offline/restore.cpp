@@ -12,12 +12,12 @@
 
 #include "actors/common/disk_space.hpp"
 #include "actors/common/log_metadata.hpp"
-#include "actors/common/restore_pause.hpp"
 #include "actors/common/running_digest.hpp"
 #include "actors/node/field_orders.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/restore_plan.hpp"
 #include "actors/offline/backup_directory.hpp"
+#include "actors/offline/pause.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/restored_part.hpp"
 #include "kommander/encoding.hpp"
@@ -216,17 +216,17 @@ failure_or<done> check_empty(wal& log) {
   return done{};
 }
 
-/// Unset unless the cluster has durable actors.
-std::optional<map_command> pause_command(const backup_report& report) {
-  auto metadata = report.map.metadata;
-  if (!metadata.contains(durable_schema_key))
-    return std::nullopt;
-  const auto& earlier = metadata[restore_status_key];
-  auto restored = parse_restore_status(earlier.content);
-  restored.paused_backup_ms = report.milliseconds;
-  if (report.doubt)
-    restored.salvage_ms = report.milliseconds;
-  return map_set_metadata{restore_status_key, {earlier.version, kommander::encode(restored)}};
+/// Returns the commands that pause a cluster of durable actors.
+std::vector<map_command> pause_commands(const backup_report& report, const restore_plan& plan,
+                                        const std::vector<raft_id>& members) {
+  std::vector<map_command> commands;
+  if (report.map.format < pausable_format) { // the first start repeats this command, with the new ids
+    auto raise_format = restore_command(plan, members, report.map.cluster);
+    raise_format.format = pausable_format; // with a higher one, the upgrade would wait for an operator
+    commands.emplace_back(std::move(raise_format));
+  }
+  commands.push_back(pause_command(report.map, report.milliseconds, report.doubt.has_value()));
+  return commands;
 }
 
 std::uint64_t total_bytes(const backup_report& report) {
@@ -316,11 +316,13 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
   });
 
   auto last_commands = cut->cancellations;
-  if (auto pause = pause_command(report)) {
-    if (auto applied = cut->map.apply(log_index{}, *pause); applied.code != status::success)
-      return failure{applied.code, std::move(applied.reason)};
-    last_commands.push_back(*std::move(pause));
-    report.warnings.emplace_back("The durable actors stay paused until you run: kommanderctl backup resume");
+  if (has_durable_actors(report.map, report.machine_name)) {
+    for (auto& command : pause_commands(report, *plan, members)) {
+      if (auto applied = cut->map.apply(log_index{}, command); applied.code != status::success)
+        return failure{applied.code, std::move(applied.reason)};
+      last_commands.push_back(std::move(command));
+    }
+    report.warnings.emplace_back(paused_actors_warning);
   }
   // A preview: the real command also has the disk numbers and the cluster id.
   if (auto applied = cut->map.apply(log_index{}, restore_command(*plan, members, 0)); applied.code != status::success)

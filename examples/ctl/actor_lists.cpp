@@ -147,7 +147,7 @@ std::vector<listed_index> read_indexes(actor_api_client& api, const std::string&
     types.push_back(each.at("type").get<std::string>());
     if (!type.empty() && types.back() != type)
       continue;
-    for (const auto& index : each.value("indexes", actor_json::array())) // absent in 0.10
+    for (const auto& index : each.at("indexes"))
       indexes.push_back({.type = types.back(),
                          .name = index.at("name").get<std::string>(),
                          .fields = index.at("fields").get<std::vector<std::string>>(),

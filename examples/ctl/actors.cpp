@@ -192,7 +192,7 @@ void purge_pages(const options& opts, const char* noun,
       ++count;
       print_purged_message(opts, each);
     }
-    for (const auto& each : page.value("discarded", actor_json::array())) { // absent in 0.10
+    for (const auto& each : page.at("discarded")) {
       ++count;
       print_purged_work(opts, each);
     }

@@ -149,7 +149,7 @@ private:
   node_status refresh() {
     auto status = copier_.refresh();
     if (status.random_cluster_id.empty())
-      throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet, or runs release 0.10"};
+      throw command_exit{exit_status::unreachable, "the node has not joined its cluster yet"};
     reject_other_cluster(status);
     return status;
   }

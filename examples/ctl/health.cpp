@@ -27,8 +27,7 @@ failure_or<std::string> cluster_id_at(cluster_connection& cluster, const endpoin
   if (!found)
     return found.error();
   if (found->random_cluster_id.empty())
-    return failure{status::not_found,
-                   "the node has not joined a cluster yet, or runs release 0.10, which does not report it"};
+    return failure{status::not_found, "the node has not joined a cluster yet"};
   return found->random_cluster_id;
 } catch (const command_exit& denial) {
   return failure{status::unauthorized, denial.message};

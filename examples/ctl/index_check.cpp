@@ -99,14 +99,14 @@ std::optional<index_comparison> compare_indexes(cluster_connection& cluster, con
     auto has_indexes = false;
     std::uint64_t entries_total = 0;
     for (const auto& type : counts.at("types")) {
-      for (const auto& index : type.value("indexes", actor_json::array())) {
+      for (const auto& index : type.at("indexes")) {
         has_indexes = true;
         entries_total += index.at("entries").get<std::uint64_t>();
         if (index.at("ready_partitions") != index.at("partitions"))
           result.unfinished.push_back(one_line(type.at("type")) + "." + one_line(index.at("name")));
       }
     }
-    if (!has_indexes) // also on a node of 0.10, which lacks the route of the check
+    if (!has_indexes)
       return std::nullopt;
     compare_all_parts(api, entries_total, result);
   } catch (const command_exit& failed) { // the results so far, also those for the replicas, must still be reported

@@ -114,7 +114,7 @@ public:
 private:
   void survey(const std::string& cluster_id) {
     if (cluster_id.empty())
-      throw rejection("the nodes run release 0.10: start the survivors on this release first");
+      throw rejection("the node has not joined a cluster, so it has no data: name only survivors in --node");
     auto roster = cluster_.members().roster;
     std::vector<std::future<failure_or<node_status>>> pending;
     for (const auto& member : roster.members)

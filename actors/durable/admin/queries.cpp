@@ -157,7 +157,8 @@ struct inspection_reader {
   }
 
   failure_or<bytes> operator()(const actor_query&) const {
-    return invalid_argument("the query is from Kommander 0.9, but this node needs 0.10 or later; upgrade the client");
+    return invalid_argument(
+      "the query is from Kommander 0.9, whose clients this node does not serve; upgrade the client");
   }
 
   failure_or<bytes> operator()(const show_actor& request) const {

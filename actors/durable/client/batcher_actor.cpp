@@ -24,20 +24,6 @@ failure client_stopped_error() {
                             "result of spawn_durable or connect_durable while its handles are in use"};
 }
 
-/// True if a node of an earlier release could not decode a bundle or an item. These texts are those of release 0.10.
-bool is_from_old_release(const failure& error) {
-  auto mentions = [&](std::string_view text) { return error.message.contains(text); };
-  if (error.code == status::invalid_argument)
-    return mentions("cannot decode request_batch") && mentions("this release knows only");
-  // A client port takes a batch that it cannot decode for raw access, which a batcher never asks for.
-  return error.code == status::unauthorized && mentions("workers beneath durable actors");
-}
-
-failure old_release_error() {
-  return {status::no_worker,
-          "a node runs Kommander 0.10 or earlier, and cannot read the requests of this client: upgrade all nodes"};
-}
-
 struct submission_burst;
 
 /// Terminates a batcher's handles. The batcher and the requests in its mailbox share it, so that the monitors of a
@@ -280,11 +266,8 @@ private:
     delayed_send(this, delay, batcher_timer{*timers_.insert(std::min<time_point>(due, now_ + delay)).first});
   }
 
-  void on_response(const attempt_group& sent, failure_or<bytes> response) {
+  void on_response(const attempt_group& sent, const failure_or<bytes>& response) {
     read_clock();
-    // Only a host that cannot read bundles rejects one.
-    if (!response && (response.error().code == status::rejected || is_from_old_release(response.error())))
-      response = old_release_error();
     auto source = running_source();
     if (!response && response.error().code == status::unauthorized && sent.tags.size() > 1 && source) {
       bundler_.release(sent);
@@ -292,9 +275,7 @@ private:
         send_bundle(source, {each.key_hash, {{each.payload}}, {each}});
       return;
     }
-    bundler_.on_response(sent, response, [this](const batch_attempt& attempt, failure_or<bytes> item) {
-      if (!item && is_from_old_release(item.error()))
-        item = old_release_error();
+    bundler_.on_response(sent, response, [this](const batch_attempt& attempt, const failure_or<bytes>& item) {
       if (attempt.id != 0)
         core_.on_response(attempt.actor, attempt.id, item, now_);
       else

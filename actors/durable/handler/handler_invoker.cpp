@@ -33,8 +33,7 @@ actor_response failure_response(status code, std::string reason) {
   return {code, bytes{truncate_reason(std::move(reason))}};
 }
 
-/// Release 0.10 adopted the states of 0.9 unchecked. Until such a state is saved again, only its name hashes can reveal a
-/// moved field.
+/// A state with a `layout` predates the schema, so only its name hashes reveal a moved field.
 std::optional<failure> check_field_order(const detail::shape& state, const std::string& stored) {
   if (stored.empty() || *state.renames != 0) // after a rename, another field may have the name
     return std::nullopt;

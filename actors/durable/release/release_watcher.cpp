@@ -13,7 +13,6 @@
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "actors/durable/supervision/type_suspensions.hpp"
-#include "actors/node/node_log.hpp"
 
 namespace kommander::durable {
 
@@ -33,25 +32,6 @@ namespace {
 constexpr millis quorum_wait{1000};
 
 constexpr millis acceptance_backoff{50}, acceptance_timeout{3000};
-
-constexpr auto unadopted_reason = "the data are from Kommander 0.9 and have no schema, which this release requires";
-constexpr auto unadopted_remedy = "Upgrade to Kommander 0.10 first, and start one of its nodes with --adopt-schema";
-
-bool predates_schemas(const partition_info& partition) {
-  return partition.initial_machine_version < 2;
-}
-
-/// For a node that knows no schema. False if the log is unreadable, which `spawn_raft` reports.
-bool needs_adoption(wal& log, bool has_metadata_copy) {
-  auto version = read_machine_version(log);
-  auto hosted = load_hosted_record(log);
-  if (!version || !hosted)
-    return false;
-  if (*version >= 2 && !has_metadata_copy) // after a restore or the loss of the store, only partition 0 can tell
-    return false;
-  return std::ranges::any_of(hosted->partitions,
-                             [](const auto& each) { return predates_schemas(each.second.initial); });
-}
 
 std::string copy_path(const std::string& directory) {
   return directory + "/cluster-metadata";
@@ -190,9 +170,7 @@ private:
     const auto& stored = values[catalog_key];
     if (is_rejected_ || accepted_version_ == stored.version)
       return;
-    if (stored.version == 0 && std::ranges::any_of(map_->partitions, predates_schemas))
-      return wait(unadopted_reason, unadopted_remedy);
-    if (map_->format < 2) // a new cluster, which cannot store a schema before it knows each member's format
+    if (map_->format < 2) // a new cluster, or one of 0.9, cannot store a schema before it knows each member's format
       return wait("a member has not started yet", "Start all members");
     auto current = release_.replaces == stored.version && !accepted_version_ ? catalog{} : parse_catalog(stored);
     auto next = current ? accept(*current, release_.own) : current;
@@ -325,18 +303,6 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
                                        "was replaced while this node was down, its copy is outdated. Then delete "
                                      + copy_path(directory) + ")");
   return release;
-}
-
-wal_factory with_adoption_check(wal_factory open, const std::string& directory) {
-  auto saved = load_copy(directory);
-  if (!open || saved.values[catalog_key].version != 0)
-    return open;
-  return [open, has_copy = saved.cluster != 0]() -> failure_or<std::unique_ptr<wal>> {
-    auto log = open();
-    if (log && needs_adoption(**log, has_copy))
-      return failure{status::schema_conflict, std::string{unadopted_reason} + ". " + unadopted_remedy};
-    return log;
-  };
 }
 
 void watch_release(const raft_actor& node, std::shared_ptr<const application> app, local_release release,

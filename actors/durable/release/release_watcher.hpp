@@ -29,10 +29,6 @@ struct local_release {
 failure_or<local_release> prepare_release(const std::vector<detail::durable_type>& types,
                                           const durable_options& options, const std::string& directory);
 
-/// Wraps `open` so that it fails for data of release 0.9 that 0.10 has not adopted. The watcher notices those too, but by
-/// then the cluster may have a format and a rules version that lock 0.10 out. `directory` is the store's. Blocks.
-wal_factory with_adoption_check(wal_factory open, const std::string& directory);
-
 /// The watcher ends with `node`, and stops it if the cluster rejects the release.
 void watch_release(const raft_actor& node, std::shared_ptr<const application> app, local_release release,
                    const detail::durable_setup& setup, std::shared_ptr<detail::store_health> store);

@@ -1,4 +1,4 @@
-/// Starts nodes with the data that the releases can leave behind. A failure means that users could not upgrade.
+/// Starts nodes with the data that the releases have written. Every later release must open all of them.
 ///
 /// The archives that end in -3 are from 0.11.0, those in -2 from 0.10.0, and those in -1 from 0.9.0. An upgrade converts no
 /// log entry, row or table file, so a cluster can still have all of these. Open work of durable actors is in
@@ -13,7 +13,8 @@
 #include <chrono>
 #include <fstream>
 
-#include "tests/process/upgrade/archives.hpp"
+#include "actors/common/entry_line.hpp"
+#include "tests/process/upgrade/stored_node.hpp"
 
 using namespace process_test;
 
@@ -138,7 +139,7 @@ kommander::raft_config purse_settings(const std::string& directory) {
   return settings;
 }
 
-/// Skips the checks of `spawn_durable`, and holds the cluster at rules version 2, as a member on release 0.10 does.
+/// Holds the cluster at rules version 2, as a member does that has not started since release 0.10.
 kommander::failure_or<kommander::durable_node> spawn_held_back(caf::actor_system& system,
                                                                kommander::raft_config settings,
                                                                const kommander::durable_options& options) {
@@ -195,13 +196,44 @@ bool reports_unfinished_upgrade(const purse_node& node) {
          });
 }
 
-bool start_demands_adoption(const std::string& directory) {
-  kommander::application_config config;
-  caf::actor_system system{config};
-  auto node = kommander::spawn_durable<purse>(system, purse_settings(directory));
-  if (node)
-    CAF_CHECK(kommander::call(node->node(), kommander::stop{}).ok());
-  return !node && contains(node.error().message, "Upgrade to Kommander 0.10 first");
+/// Checks that the open message, timer and effect of the purses complete once, and that their idempotency key holds.
+void check_purses(purse_node& node) {
+  CAF_CHECK(eventually([&] { return node.ask("ann", find_receipt{"interest"}) == 1; }));
+  CAF_CHECK(eventually([&] { return node.ask("bob", count_cents{}) == 30; }));
+  CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
+  CAF_CHECK(node.ask("ann", find_receipt{"wage"}) == 500);
+  CAF_CHECK(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
+  CAF_CHECK(node.ask("ann", count_cents{}) == 471);
+}
+
+void resume_paused(purse_node& node) {
+  CAF_CHECK(eventually([&] { return node.ask("ann", count_cents{}) == 470; }));
+  CAF_CHECK(
+    required(kommander::call(node.purses->inspector(), kommander::count_actors{})).paused_backup_time.has_value());
+  CAF_CHECK(node.in_letters == 0);
+  required(
+    kommander::call(node.purses->inspector(), kommander::repair_actor{{}, kommander::repair_kind::resume_cluster}));
+}
+
+/// Copies the whole logs in a stopped node's directory, so that the backup has only what that release has written.
+void back_up_logs(const std::string& data, const std::string& backup) {
+  using namespace kommander;
+  auto log = required(wal_by_name("auto", data + "/log")());
+  std::filesystem::create_directory(backup);
+  backup_writer writer{backup, "durable"};
+  std::uint64_t time = 0;
+  auto copy = [&](partition_id id) {
+    for (const auto& each : required(log->read(id, log_index{1}, required(log->recover(id)).last, SIZE_MAX))) {
+      auto line = to_line(each);
+      line.pop_back();
+      required(writer.append(id, line));
+    }
+    time = std::max(time, writer.last_time(id));
+  };
+  copy(system_partition);
+  std::ranges::for_each(writer.open_partitions(), copy);
+  required(writer.seal(time));
+  CAF_REQUIRE(writer.report().map.format == 1);
 }
 
 } // namespace
@@ -221,7 +253,6 @@ CAF_TEST(a server continues with stored keys from its store and from its log) {
   }
 }
 
-// A restore copies the exports into the log, so a node on 0.10.0 can still have those of backup-1.
 CAF_TEST(a stored backup becomes a cluster) {
   for (const std::string name : {"backup-1", "backup-2", "backup-3", "continuous-3"}) {
     cluster server{store_servers(1, 2)};
@@ -235,36 +266,34 @@ CAF_TEST(a stored backup becomes a cluster) {
 }
 
 // adopted-2 is actors-1 after a run of 0.10.0 with `adopt_schema`, in which no handler or effect has returned.
-CAF_TEST(durable actors that release 0 10 has adopted keep their old rows) {
-  for (bool keeps_store : {true, false}) {
-    temporary_directory scratch;
-    unpack_archive("adopted-2", scratch / "data");
-    if (!keeps_store)
-      empty_the_store(scratch / "data");
-    purse_node node{scratch / "data"};
-    CAF_CHECK(eventually([&] { return node.ask("ann", find_receipt{"interest"}) == 1; }));
-    CAF_CHECK(eventually([&] { return node.ask("bob", count_cents{}) == 30; }));
-    CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
-    CAF_CHECK(node.ask("ann", find_receipt{"wage"}) == 500);
-    CAF_CHECK(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
-    CAF_CHECK(node.ask("ann", count_cents{}) == 471);
-  }
+CAF_TEST(durable actors of release 0 9 continue with their old rows) {
+  for (const std::string name : {"actors-1", "adopted-2"})
+    for (bool keeps_store : {true, false}) {
+      temporary_directory scratch;
+      unpack_archive(name, scratch / "data");
+      if (!keeps_store)
+        empty_the_store(scratch / "data");
+      {
+        purse_node node{scratch / "data"};
+        check_purses(node);
+      }
+      kommander::application_config config;
+      caf::actor_system system{config};
+      auto other = kommander::spawn_durable<jar>(system, purse_settings(scratch / "data"));
+      CAF_CHECK(!other && other.error().code == kommander::status::schema_conflict); // the schema is stored now
+    }
 }
 
-CAF_TEST(durable actors that release 0 10 has not adopted are not served) {
+CAF_TEST(durable actors of release 0 9 are paused after a restore) {
   temporary_directory scratch;
-  unpack_archive("actors-1", scratch / "data");
-  CAF_CHECK(start_demands_adoption(scratch / "data"));
-  {
-    purse_node node{scratch / "data", purse_start::held_back}; // would fail if the first start had raised the version
-    CAF_CHECK(eventually([&] {
-      auto problems = kommander::call(node.purses->node(), kommander::get_status{})->application.problems;
-      return std::ranges::any_of(problems,
-                                 [](const auto& x) { return contains(x.remedy, "Upgrade to Kommander 0.10 first"); });
-    }));
-    CAF_CHECK(node.in_letters == 0);
-  }
-  CAF_CHECK(start_demands_adoption(scratch / "data"));
+  unpack_archive("actors-1", scratch / "old");
+  back_up_logs(scratch / "old", scratch / "backup");
+  run_to_success({ctl_path(), "backup", "restore", scratch / "backup", "--node-name", purse_node_name,
+                  fmt::format("--initial-members={}@{}:{}", purse_node_name, own_address(), next_port()), "--data-dir",
+                  scratch / "data"});
+  purse_node node{scratch / "data"};
+  resume_paused(node);
+  check_purses(node);
 }
 
 CAF_TEST(durable actors report an outage until all members are upgraded) {

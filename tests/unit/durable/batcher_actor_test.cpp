@@ -91,25 +91,3 @@ CAF_TEST(a request that is held back when its client ends is not applied) {
   CAF_CHECK(x.scheduler.run_until([&] { return cafx::has_ended(handle); }, std::chrono::seconds{1}));
   CAF_CHECK(x.results.size() == 3 && std::ranges::count(x.results, status::stopping) == 1);
 }
-
-CAF_TEST(a leader that cannot decode slots is retried and the error asks for an upgrade) {
-  silent_node x{1};
-  int attempts = 0;
-  auto old = x.system.spawn([&](caf::event_based_actor*) -> caf::behavior {
-    return {[&](const worker_request&) {
-      ++attempts;
-      bytes error{"cannot decode request_batch at byte 50: the data have field 10, but this release knows only 9"};
-      worker_result result;
-      result.code = status::success;
-      result.response = encode(durable::bundle_result{0, key_hash_max, {{status::invalid_argument, error}}});
-      return result;
-    }};
-  });
-  auto batcher = durable::spawn_batcher(caf::actor_cast<feed_source>(old), std::chrono::seconds{1}, 2);
-  failure got{status::pending, {}};
-  std::ignore = detail::send_and_await(batcher, {"account", "ann"}, {"deposit", {}}, {},
-                                       [&](const failure_or<bytes>& result) { got = result.error(); }, {});
-  x.scheduler.run_for(std::chrono::seconds{2});
-  CAF_CHECK(attempts > 1 && got.code == status::no_worker && got.message.ends_with("upgrade all nodes"));
-  caf::anon_send_exit(old, caf::exit_reason::kill);
-}
