@@ -23,6 +23,7 @@
 #include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/restore_plan.hpp"
+#include "actors/offline/pause.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/map_state.hpp"
@@ -352,9 +353,21 @@ std::optional<map_place_replicas> next_placement_step(const partition_info& part
                                                         : step(placement_phase::adding, now.former);
 }
 
+/// Returns the change with which a member reports a newer format, and nothing else.
+member_change report_format(const member_info& member, std::uint8_t format) {
+  return {.node = member.id,
+          .address = member.address,
+          .zone = member.zone,
+          .expected = {},
+          .name = member.name,
+          .client = member.client,
+          .format = format,
+          .machine_version = member.machine_version};
+}
+
 /// Removes the lost members from the roster. Otherwise, the leader of partition 0 would place replicas on them again. A
-/// change that does not apply to a member has no effect.
-void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_write& system) {
+/// change that does not apply to a member has no effect. Also pauses durable actors, whose work may have ended on the lost disks.
+void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_write& system, recovery_report& report) {
   auto state = node.map;
   auto last = system.entries.back();
   auto append = [&](const map_command& command) {
@@ -371,6 +384,15 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
     append(member_change{member_step::remove, id, {}, {}, false, {}});
   }
   append(map_set_cluster_id{cluster});
+  if (!has_durable_actors(state.map(), report.machine_name.value_or("")))
+    return;
+  if (const auto* self = state.map().roster.find(node.self); self != nullptr && state.map().format < pausable_format)
+    append(report_format(*self, pausable_format));
+  auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  auto is_paused =
+    append(pause_command(state.map(), static_cast<std::uint64_t>(now.count()), /*is_inconsistent=*/false));
+  report.warnings.emplace_back(is_paused ? paused_actors_warning
+                                         : "this log has lost the partition map, so the durable actors are not paused");
 }
 
 failure_or<done> perform_recovery(stopped_node& node, const recovery_request& request, recovery_report& report) {
@@ -395,7 +417,7 @@ failure_or<done> perform_recovery(stopped_node& node, const recovery_request& re
                   group.partition.value(), voters_text(node, group.voters()), member_display_name(node, node.self, ""),
                   entry.index.value(), entry.term.value(), group.last().index.value(), group.last().term.value());
     if (!group.partition)
-      rewrite_map(node, cluster, write);
+      rewrite_map(node, cluster, write, report);
   }
   auto key = recovery_report_key(node.recoveries + 1);
   if (auto written = add_former_cluster(*node.log, node.cluster); !written)

@@ -327,14 +327,14 @@ void resume_cluster(const options& opts) {
       {one_line(type.at("type")), count("outbox"), count("effects"), count("due_timers"), count("timers")});
   }
   if (!opts.json) {
-    screen{}.write("The cluster has the backup of " + format_precise_time(backup_time.get<std::uint64_t>())
+    screen{}.write("The cluster is paused as of " + format_precise_time(backup_time.get<std::uint64_t>())
                    + ", with this open work:");
     screen{}.write(due);
   }
   if (counts.value("is_backup_inconsistent", false))
     std::cerr << "! The backup is an INCONSISTENT salvage, so messages between actors may be lost or repeated.\n"
                  "  Reconcile the interval that this names: kommanderctl backup check DIR\n";
-  confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done since the backup.");
+  confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done.");
   api.request("the resumption", "POST", "/v1/actor-repairs/resume_cluster");
   if (opts.json)
     screen{}.write_json({{"resumed", true}, {"types", due.json()}});

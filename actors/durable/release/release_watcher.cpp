@@ -9,6 +9,7 @@
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/caf/checked_request.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/log_metadata.hpp"
 #include "actors/common/restore_pause.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
@@ -106,10 +107,7 @@ public:
         is_proposing_ = false;
         is_current_ ? decide() : catch_up();
       },
-      [this](quorum_overdue) {
-        is_overdue_ = true;
-        is_current_ ? decide() : use_copy();
-      },
+      [this](quorum_overdue) { is_current_ ? on_overdue() : identify_copy(); },
     };
   }
 
@@ -130,6 +128,19 @@ private:
                         });
   }
 
+  /// `recover_offline` leaves the copy behind, which lacks its pause. Only the node's new cluster id reveals that.
+  void identify_copy() {
+    request_checked(*this, node_, get_status{{system_partition}}, [this](const failure_or<node_status>& found) {
+      is_own_copy_ = found && found->random_cluster_id == format_cluster_id(release_.saved.cluster);
+      on_overdue();
+    });
+  }
+
+  void on_overdue() {
+    is_overdue_ = true;
+    is_current_ ? decide() : use_copy();
+  }
+
   void on_map(std::shared_ptr<const partition_map> map) {
     if (map->version > map_->version)
       map_ = std::move(map);
@@ -148,7 +159,7 @@ private:
     auto current = parse_catalog(values[catalog_key]);
     auto next = current ? accept(*current, release_.own) : current;
     // After a crash, a node may run its partitions without any map.
-    if ((map_->version && release_.saved.cluster != map_->cluster) || !next || *next != *current)
+    if (!is_own_copy_ || (map_->version && release_.saved.cluster != map_->cluster) || !next || *next != *current)
       return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members",
                   {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
@@ -282,6 +293,7 @@ private:
   std::shared_ptr<const partition_map> map_ = std::make_shared<partition_map>();
   bool is_current_ = false; ///< True once `map_` has all changes from before the node's start.
   bool is_overdue_ = false, is_proposing_ = false, is_rejected_ = false;
+  bool is_own_copy_ = false; ///< True if `release_.saved` is known to be from the cluster that the node is in.
   bool has_declared_indexes_ = false;
   std::optional<std::uint64_t> accepted_version_, suspensions_version_;
   std::string logged_remedy_;

@@ -296,6 +296,16 @@ CAF_TEST(durable actors of release 0 9 are paused after a restore) {
   check_purses(node);
 }
 
+CAF_TEST(durable actors of release 0 9 are paused after a recovery) {
+  temporary_directory scratch;
+  unpack_archive("actors-1", scratch / "data");
+  run_to_success({ctl_path(), "disk", "recover", purse_node_name, "--yes", "--force", "--reason=a test", "--data-dir",
+                  scratch / "data"});
+  purse_node node{scratch / "data"};
+  resume_paused(node);
+  check_purses(node);
+}
+
 CAF_TEST(durable actors report an outage until all members are upgraded) {
   temporary_directory scratch;
   unpack_archive("adopted-2", scratch / "data");

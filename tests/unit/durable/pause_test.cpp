@@ -1,4 +1,4 @@
-/// A restored cluster runs no work until an operator resumes it.
+/// A restored or recovered cluster runs no work until an operator resumes it.
 #define CAF_SUITE durable_pause
 
 #include "tests/unit/durable/inspected_cluster.hpp"
@@ -86,6 +86,26 @@ struct paused_clerks {
                         [this](const mail&, const effect_info&) { ++mails; })),
                       {.partitions = 2}};
 };
+
+CAF_TEST(a recovery from one log pauses the cluster) {
+  auto log = memory_wal();
+  inspected_cluster x{
+    testing::release_of<clerk>(durable_options{}.on_effect<mail>([](const mail&, const effect_info&) {})),
+    {.nodes = 1, .log = [log](std::size_t) { return log; }}};
+  must(x.call<clerk>("ann", plan{}));
+  x.wait_until_idle(); // the timer is still pending
+  auto before = must(x.call<clerk>("ann", get_notes{}));
+  x.stop(1);
+  x.scheduler.settle();
+  auto report = must(recover_offline(log, {.survivor = raft_id{1}, .members = {}, .reason = "a test", .force = true}));
+  CAF_CHECK(std::ranges::any_of(report.warnings, [](const auto& each) { return each.contains("backup resume"); }));
+  must(x.start(1));
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(must(x.call<clerk>("ann", get_notes{}, {.node = 1})), before);
+  x.await(x.ask<repair_result>(x.client(1).inspector(), repair_actor{{}, repair_kind::resume_cluster}));
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(must(x.call<clerk>("ann", get_notes{}, {.node = 1})), before + 1);
+}
 
 CAF_TEST_FIXTURE_SCOPE(pause_tests, paused_clerks)
 
