@@ -1,5 +1,8 @@
 #include "actors/durable/cluster_metadata.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/restore_pause.hpp"
 #include "actors/durable/host_calls.hpp"
 
 namespace kommander::durable {
@@ -128,6 +131,26 @@ void request_metadata(caf::scheduled_actor& self, const caf::strong_actor_ptr& t
                   [on_done](const auto& changed) { changed ? on_done(metadata_value{}) : on_done(changed.error()); });
 }
 
+bool ends_pause(const metadata_request& request) {
+  return request.key == restore_status_key && request.update
+         && parse_restore_status(request.update->content).paused_backup_ms == 0;
+}
+
+void check_releases(caf::scheduled_actor& self, const raft_actor& node, std::function<void(failure_or<done>)> on_done) {
+  request_checked(self, node, get_diagnosis{}, [on_done](const failure_or<diagnosis>& found) {
+    if (!found)
+      return on_done(found.error());
+    auto outdated = std::ranges::find(found->findings, finding_code::release_outdated, &finding::code);
+    if (outdated == found->findings.end())
+      return on_done(done{});
+    on_done(
+      failure{status::schema_conflict,
+              fmt::format("the cluster stays paused. {} {} If you have rolled back on purpose: kommanderctl backup "
+                          "resume --force",
+                          outdated->text, outdated->remedy)});
+  });
+}
+
 std::optional<metadata_request> parse_metadata_task(const bytes& task) {
   static const auto tag = encode(host_task{metadata_request{}}).view().front();
   if (!task.view().starts_with(tag))
@@ -139,11 +162,16 @@ std::optional<metadata_request> parse_metadata_task(const bytes& task) {
 
 void serve_metadata_task(caf::scheduled_actor& self, const raft_actor& node, const metadata_request& request,
                          caf::typed_response_promise<worker_response> promise) {
-  request_metadata(self, caf::actor_cast<caf::strong_actor_ptr>(node), request, metadata_task_timeout,
-                   [promise](const failure_or<metadata_value>& found) mutable {
-                     auto response = found ? actor_response::of(encode(*found)) : actor_response::of(found.error());
-                     promise.deliver(worker_response{encode(response)});
-                   });
+  auto respond = [promise](const failure_or<metadata_value>& found) mutable {
+    auto response = found ? actor_response::of(encode(*found)) : actor_response::of(found.error());
+    promise.deliver(worker_response{encode(response)});
+  };
+  auto serve = [&self, weak = node.address(), request, respond](const failure_or<done>& allowed) mutable {
+    if (!allowed)
+      return respond(allowed.error());
+    request_metadata(self, caf::actor_cast<caf::strong_actor_ptr>(weak), request, metadata_task_timeout, respond);
+  };
+  ends_pause(request) ? check_releases(self, node, serve) : serve(done{});
 }
 
 void update_metadata(const feed_source& to, std::string key, std::function<failure_or<bytes>(const bytes&)> change,

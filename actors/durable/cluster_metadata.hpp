@@ -26,6 +26,12 @@ void request_metadata(caf::scheduled_actor& self, const caf::strong_actor_ptr& t
 void request_current_map(caf::scheduled_actor& self, const raft_actor& node, millis timeout,
                          std::function<void(failure_or<partition_map>)> on_done);
 
+/// True if the request would end the pause after a restore.
+bool ends_pause(const metadata_request& request);
+
+/// Fails with `schema_conflict` if a member reports that its release cannot read the data. `node` is a local one.
+void check_releases(caf::scheduled_actor& self, const raft_actor& node, std::function<void(failure_or<done>)> on_done);
+
 /// Returns the `metadata_request` in a `host_task`. Other tasks cost one comparison.
 std::optional<metadata_request> parse_metadata_task(const bytes& task);
 

@@ -139,7 +139,7 @@ std::string audit_metadata(const worker_request& request) {
   auto task = request.name == host_name ? parse_metadata_task(request.payload) : std::nullopt;
   if (!task || !task->update)
     return {};
-  if (task->key == restore_status_key && parse_restore_status(task->update->content).paused_backup_ms == 0)
+  if (ends_pause(*task))
     return "resume the cluster after its restore";
   auto next = type_suspensions::parse(task->update->content);
   if (task->key != type_suspensions_key || !next)

@@ -335,7 +335,8 @@ void resume_cluster(const options& opts) {
     std::cerr << "! The backup is an INCONSISTENT salvage, so messages between actors may be lost or repeated.\n"
                  "  Reconcile the interval that this names: kommanderctl backup check DIR\n";
   confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done.");
-  api.request("the resumption", "POST", "/v1/actor-repairs/resume_cluster");
+  api.request("the resumption", "POST",
+              std::string{"/v1/actor-repairs/resume_cluster"} + (opts.force ? "?force=true" : ""));
   if (opts.json)
     screen{}.write_json({{"resumed", true}, {"types", due.json()}});
   else

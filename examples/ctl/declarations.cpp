@@ -758,7 +758,8 @@ private:
                        "  kommanderctl backup restore monday --data-dir data --node-name n1 \\\n"
                        "    --initial-members n1@10.0.0.1:4000,n2@10.0.0.2:4000,n3@10.0.0.3:4000");
     add(backup, "resume", "Show the pending work of restored durable actors, and resume it", resume_cluster,
-        access_level::administer);
+        access_level::administer)
+      .add_flag("--force", out_.force, "Resume even if the running release is older than the data");
   }
 
   void declare_disk() {

@@ -857,7 +857,11 @@ public:
     add_inspector_route(
       "resumeCluster", "POST", "/v1/actor-repairs/resume_cluster", access_level::administer,
       "Ends the pause after a restore, so that requests, timers, messages and effects run",
-      [](const route_call&) { return repair_actor{.actor = {}, .kind = repair_kind::resume_cluster}; });
+      [](const route_call& x) {
+        return repair_actor{.actor = {}, .kind = repair_kind::resume_cluster, .force = x.parameter("force") == "true"};
+      },
+      openapi::array(
+        {openapi_parameter("query", "force", "`true` resumes although a release is older than the data.")}));
     for (const auto& repair : repair_routes()) {
       auto parameters = openapi::array();
       for (const auto& [name, description] : repair.parameters)

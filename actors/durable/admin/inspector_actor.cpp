@@ -290,7 +290,7 @@ private:
 
   void serve(const repair_actor& message, deadline end, result_callback<repair_result> finish) {
     if (message.kind == repair_kind::resume_cluster)
-      return resume_cluster(end, std::move(finish));
+      return resume_cluster(message.force, end, std::move(finish));
     if (auto error = check_name("the name of a type", message.actor.type))
       return finish(*error);
     if (message.reason.size() > application_report::text_bytes_max)
@@ -404,7 +404,16 @@ private:
 
   // -- resuming the cluster -------------------------------------------------------------------------------------------
 
-  void resume_cluster(deadline end, result_callback<repair_result> finish) {
+  /// A client has no diagnosis, so the host that takes its update checks the releases.
+  void resume_cluster(bool is_forced, deadline end, result_callback<repair_result> finish) {
+    if (is_forced || is_client_)
+      return end_pause(end, std::move(finish));
+    check_releases(*this, caf::actor_cast<raft_actor>(query_target_), [this, end, finish](const auto& allowed) {
+      allowed ? end_pause(end, finish) : finish(allowed.error());
+    });
+  }
+
+  void end_pause(deadline end, result_callback<repair_result> finish) {
     auto on_done = [this, end, finish, handle = caf::actor_cast<inspector_actor>(this)](failure_or<bytes> stored) {
       caf::anon_send(handle, local_task{[this, end, finish, stored] {
                        if (!stored)

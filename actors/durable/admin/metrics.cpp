@@ -338,6 +338,16 @@ void add_outdated_release(const host_metrics::snapshot& live, std::chrono::stead
     added.causes = {fault_id(fault_kind::newer_states)};
 }
 
+/// Only during a pause, where it prevents the resumption. Otherwise an older release is part of every upgrade and rollback.
+void add_outdated_schema(const application& app, std::vector<reported_problem>& to) {
+  auto roots = app.supervision->paused_backup_time() ? app.release->outdated() : std::vector<std::string>{};
+  if (!roots.empty())
+    add_problem(to, finding_code::release_outdated, "Data of a newer release",
+                fmt::format("The running release is older than the data, and may be unable to read the {}{}.",
+                            roots.front(), roots.size() > 1 ? fmt::format(" and {} more", roots.size() - 1) : ""),
+                "Start the newest release that has run on these data, or a later one, on all nodes.");
+}
+
 void add_unfinished_upgrade(const host_metrics::snapshot& live, std::vector<reported_problem>& to) {
   if (live.awaiting_rules.empty())
     return;
@@ -466,6 +476,7 @@ application_report build_report(const application& app, const host_metrics::snap
     report.problems.push_back(*std::move(waiting));
   add_unfinished_upgrade(live, report.problems);
   add_outdated_release(live, now, report.problems);
+  add_outdated_schema(app, report.problems);
   add_blocked_indexes(live, report.problems);
   add_duplicate_keys(*app.release->indexes(), rows, report.problems);
   add_stalled_locks(live, report.problems);

@@ -13,11 +13,17 @@ constexpr std::size_t client_schema_bytes_max = std::size_t{256} << 10;
 
 } // namespace
 
-void release_gate::open(std::shared_ptr<const catalog> current) {
+void release_gate::open(std::shared_ptr<const catalog> current, std::vector<std::string> outdated) {
   std::lock_guard guard{mutex_};
   catalog_ = std::move(current);
+  outdated_ = std::move(outdated);
   compatible_.clear();
   is_open_ = true;
+}
+
+std::vector<std::string> release_gate::outdated() const {
+  std::lock_guard guard{mutex_};
+  return outdated_;
 }
 
 void release_gate::close(failure reason, std::string remedy, std::vector<std::uint64_t> causes) {

@@ -15,7 +15,10 @@ struct catalog;
 /// Starts open and without a catalog, for hosts outside a cluster.
 class release_gate {
 public:
-  void open(std::shared_ptr<const catalog> current);
+  /// `outdated`: the `outdated_roots` of the node's release.
+  void open(std::shared_ptr<const catalog> current, std::vector<std::string> outdated = {});
+
+  [[nodiscard]] std::vector<std::string> outdated() const;
 
   /// `reason` has `schema_conflict` if the node stops, and `no_worker` if it waits. Without a `remedy`, there is no finding.
   void close(failure reason, std::string remedy, std::vector<std::uint64_t> causes = {});
@@ -76,6 +79,7 @@ private:
   std::vector<std::uint64_t> causes_; ///< See `reported_problem::causes`.
   std::shared_ptr<const catalog> catalog_;
   std::unordered_set<std::uint64_t> compatible_; ///< Digests of client schemas that agree with `catalog_`.
+  std::vector<std::string> outdated_;
   std::string index_error_;
   index_catalog_ptr indexes_ = std::make_shared<index_catalog>();
   std::atomic<std::uint64_t> index_version_ = 0;

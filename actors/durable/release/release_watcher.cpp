@@ -164,7 +164,7 @@ private:
                   {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
     app_->supervision->set_restore_status(values[restore_status_key].content);
-    app_->release->open(std::make_shared<catalog>(*std::move(current)));
+    open_gate(*std::move(current));
   }
 
   void decide() {
@@ -191,13 +191,18 @@ private:
       return reject(conflict_with(stored, "an operator has replaced the schema with that of another release"));
     if (*next == *current) {
       accepted_version_ = stored.version;
-      app_->release->open(std::make_shared<catalog>(*std::move(current)));
+      open_gate(*std::move(current));
       return declare_indexes();
     }
     if (!accepted_version_ && app_->release->is_open())
       wait("the node's copy of the schema was outdated", "");
     if (!std::exchange(is_proposing_, true))
       propose({stored.version, encode(*next)});
+  }
+
+  void open_gate(catalog current) {
+    auto outdated = outdated_roots(current.known, release_.own);
+    app_->release->open(std::make_shared<catalog>(std::move(current)), std::move(outdated));
   }
 
   /// Once for each start, or two releases that disagree would add and drop an index in turns for as long as both run.

@@ -30,6 +30,14 @@ std::string name_in_title(const std::string& title) {
   return without_suffix(title.substr(title.find(' ') + 1));
 }
 
+/// For a root that `release` lacks. Messages and indexes go with their actor, and a value cannot be retired.
+bool is_dropped_on_purpose(const std::string& title, const schema& release) {
+  auto name = name_in_title(title);
+  auto goes_with_actor = (title.starts_with("index ") || title.starts_with("message "))
+                         && !release.sections.contains("actor " + name.substr(0, name.find('.')));
+  return goes_with_actor || (release.retired.contains(name) && !title.starts_with("value "));
+}
+
 /// The depth of its recursion depends only on the stored schema, so the other one may be hostile.
 class schema_comparison {
 public:
@@ -249,12 +257,9 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
                     name));
       continue;
     }
-    auto is_index = title.starts_with("index ");
-    auto goes_with_actor = (is_index || title.starts_with("message "))
-                           && !release.sections.contains("actor " + name.substr(0, name.find('.')));
-    if (goes_with_actor || release.retired.contains(name))
+    if (is_dropped_on_purpose(title, release))
       continue;
-    if (is_index)
+    if (title.starts_with("index "))
       comparison.conflicts.push_back(fmt::format(
         "The {} is missing: restore its declaration, or drop it by adding \"{}\" to durable_options::retired", title,
         name));
@@ -274,6 +279,22 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
   next.accepted.push_back(fingerprint(release));
   next.accepted.push_back(zero_defaults_mark);
   return next;
+}
+
+std::vector<std::string> outdated_roots(const schema& known, const schema& release) {
+  std::vector<std::string> roots;
+  for (const auto& [title, members] : known.sections) {
+    if (is_definition(title))
+      continue;
+    schema_comparison comparison{known, release, false};
+    comparison.allows_any_default = true;
+    auto is_present = release.sections.contains(title);
+    if (is_present)
+      comparison.compare_root(title);
+    if (is_present ? !comparison.conflicts.empty() : !is_dropped_on_purpose(title, release))
+      roots.push_back(title);
+  }
+  return roots;
 }
 
 failure_or<done> check_client(const catalog& current, const schema& client) {

@@ -61,6 +61,9 @@ std::uint64_t fingerprint(const schema& release);
 /// `warnings` receives the changes that can prevent a rollback, or that cannot be verified.
 failure_or<catalog> accept(const catalog& current, const schema& release, std::vector<std::string>* warnings = nullptr);
 
+/// Returns the titles of the roots that a later release has added or extended, so that `release` may be unable to read their data.
+std::vector<std::string> outdated_roots(const schema& known, const schema& release);
+
 /// Fails with `schema_conflict` if either side would misread the other. A client may be older or newer than the nodes.
 failure_or<done> check_client(const catalog& current, const schema& client);
 

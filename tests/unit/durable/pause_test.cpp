@@ -56,6 +56,27 @@ void clerk::on(const plan&, context& here) {
   here.ask<clerk>("other", get_notes{});
 }
 
+namespace later {
+
+struct clerk {
+  std::set<std::string> notes;
+  std::int64_t salary = 0;
+
+  void on(const plan&) {}
+
+  void on(const note&) {
+    ++salary;
+  }
+
+  std::size_t on(const get_notes&) const {
+    return notes.size();
+  }
+};
+KOMMANDER_FIELDS(clerk, notes, salary)
+KOMMANDER_DURABLE(clerk, plan, note, get_notes)
+
+} // namespace later
+
 /// Sets the pause as a restore does. durable_bank and stored_data restore real backups.
 struct paused_clerks {
   paused_clerks() {
@@ -151,6 +172,32 @@ CAF_TEST(no timer or message or effect runs through restarts until the cluster i
   resume();
   x.wait_until_idle();
   CAF_CHECK(notes() == 4 && mails == 1 && x.problems().empty());
+}
+
+CAF_TEST(a release that is older than the data resumes the cluster only by force) {
+  auto options = durable_options{}.on_effect<mail>([](const mail&, const effect_info&) {});
+  auto resume_through = [&](std::size_t node, bool force = false) {
+    repair_actor request{.actor = {}, .kind = repair_kind::resume_cluster, .force = force};
+    auto open = x.ask<repair_result>(x.client(node).inspector(), request);
+    x.wait_until([&] { return open->done(); }, "the inspector responds");
+    return open->value ? failure_or<repair_result>{*open->value} : failure_of(*open->error);
+  };
+  x.install(testing::release_of<later::clerk>(options));
+  x.install(3, testing::release_of<clerk>(options));
+  for (std::size_t node : {0, 1}) { // a client, and a node with the right release
+    auto refused = resume_through(node);
+    CAF_CHECK(code_of(refused) == status::schema_conflict && says(refused, "the actor clerk"));
+  }
+  CAF_CHECK(count().paused_backup_time.has_value());
+  must(resume_through(1, /*force=*/true));
+  CAF_CHECK(!count().paused_backup_time);
+  CAF_CHECK(must(x.call(1, get_diagnosis{})).findings.empty());
+}
+
+CAF_TEST(a release that is newer than the data resumes the cluster) {
+  x.install(testing::release_of<later::clerk>(durable_options{.retired = {"mail"}}));
+  resume();
+  CAF_CHECK(!count().paused_backup_time);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
