@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/restore_pause.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/export/table_writer.hpp"
 #include "actors/offline/backup_directory.hpp"
 
@@ -33,6 +34,13 @@ backup_report export_cut(const export_request& request, export_sink& sink) {
       fmt::format("{} actors lack their part of a transaction whose commit this salvage may have lost. A restore lists "
                   "these as dead letters",
                   rows.aborted_intents()));
+  auto flaws = tables.flaws();
+  if (!flaws.empty() && !request.force)
+    throw failure{
+      status::schema_conflict,
+      fmt::format("no export, because a report on it could be wrong: {}. To accept that, force it (--force)",
+                  join_with(flaws, "; "))};
+  std::ranges::move(flaws, std::back_inserter(cut.report.warnings));
   tables.finish(cut.report);
   cut.report.map = without_disks(std::move(cut.report.map));
   return std::move(cut.report);

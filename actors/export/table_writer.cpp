@@ -356,10 +356,14 @@ void table_writer::write(std::size_t table, std::vector<export_value> values) {
   value_or_throw(sink_.add_row(table, values));
 }
 
-void table_writer::finish(backup_report& report) {
-  std::ranges::copy(renamed_tables_, std::back_inserter(report.warnings));
+std::vector<std::string> table_writer::flaws() const {
+  auto all = renamed_tables_;
   for (const auto& [text, warning] : warnings_)
-    report.warnings.push_back(fmt::format("{}. Cases: {}, such as {}", text, warning.count, warning.example));
+    all.push_back(fmt::format("{}. Cases: {}, such as {}", text, warning.count, warning.example));
+  return all;
+}
+
+void table_writer::finish(const backup_report& report) {
   auto warnings = fmt::format("[{}]", join_with(report.warnings, ",", json_string));
   write(export_summary, {time_text(millis{report.milliseconds}), format_cluster_id(report.map.cluster), !report.doubt,
                          export_json{std::move(warnings)}});

@@ -16,8 +16,11 @@ public:
   /// Takes the rows in the order of `replayed_backup::scan`, in which an actor's record precedes its timers and table rows.
   void add(const row& stored);
 
-  /// Adds the warnings about the data to the report, and writes the table that describes the export.
-  void finish(backup_report& report);
+  /// Returns a warning for each renamed table, and for each kind of value that is null or left out.
+  [[nodiscard]] std::vector<std::string> flaws() const;
+
+  /// Writes the table that describes the export.
+  void finish(const backup_report& report);
 
 private:
   /// A `table` field of an actor type.

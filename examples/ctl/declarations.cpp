@@ -747,6 +747,7 @@ private:
     export_command.add_option("--format", out_.exported.format, "sqlite or jsonl (default: sqlite)")
       ->check(CLI::IsMember({"sqlite", "jsonl"}))
       ->option_text("FORMAT");
+    export_command.add_flag("--force", out_.force, "Accept nulls for unknown values, and renamed tables");
     restoration.add_option("--node-name", out_.node, "Name of this node")->required()->option_text("NAME");
     add_repeatable(restoration, "--initial-members", "LIST", raw_.members,
                    "All nodes of the new cluster: name@host:port,...")

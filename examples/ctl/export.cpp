@@ -226,7 +226,7 @@ void export_backup(const options& opts) try {
     output = std::make_unique<json_lines_output>(unfinished);
   else
     output = std::make_unique<sqlite_output>(unfinished);
-  auto report = value_or_exit(export_actors({input.source, store.string(), &is_interrupted}, *output));
+  auto report = value_or_exit(export_actors({input.source, store.string(), &is_interrupted, opts.force}, *output));
   output->finish();
   input.status_line.end();
   require_new_output(target);

@@ -71,13 +71,15 @@ struct export_request {
   /// Existing and empty directory, in which the export replays the backup. Remove it afterwards, because it has all data.
   std::string scratch_directory;
   const std::atomic<bool>* is_cancelled = nullptr; ///< Optional. Once it is true, the export fails with `stopping`.
+  /// Accepts nulls for values that the backup does not determine, and a suffix for a table whose name is taken. The report warns of each.
+  bool force = false;
 };
 
 /// Passes all actors, their tables and their open work to `sink`, as of one instant. Blocks, and needs no node. Its memory
-/// does not depend on the size of the data. A value that the backup does not determine is null, and the report warns of it.
+/// does not depend on the size of the data.
 ///
-/// Fails like `check_backup`, with `invalid_argument` if the backup has no durable actors, and with `disk_full` if the scratch
-/// directory lacks space. After an error, discard what the sink has received.
+/// Fails like `check_backup`, with `invalid_argument` if the backup has no durable actors, with `disk_full` if the scratch
+/// directory lacks space, and with `schema_conflict` if it needs `export_request::force`. After an error, discard what the sink has received.
 KOMMANDER_NEEDS_ROCKSDB
 failure_or<backup_report> export_actors(const export_request& request, export_sink& sink);
 

@@ -186,6 +186,14 @@ struct exporting_node : durable_test_node {
     output_of(fmt::format("kommanderctl backup create {0} && kommanderctl backup export {0} {0}.db", name));
   }
 
+  /// Checks that the export fails for this reason and leaves no file, and then forces it.
+  void export_by_force(const std::string& name, const std::string& reason) {
+    output_of("kommanderctl backup create " + name);
+    auto command = fmt::format("kommanderctl backup export {0} {0}.db", name);
+    CAF_CHECK(ends(1, reason, command));
+    output_of(command + " --force");
+  }
+
   static bool lacks_sqlite() {
     return skipped(test::missing_program("sqlite3"));
   }
@@ -229,7 +237,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
   start<specimen, Specimen_names, sqlite_stat>();
   send<specimen>("full", fill{true});
   send<specimen>("\xfe", fill{false});
-  export_now("all");
+  export_by_force("all", "is named specimen_names_2");
   CAF_CHECK_EQUAL(select("all.db", "SELECT group_concat(name) FROM sqlite_master WHERE name NOT LIKE 'kommander%'"),
                   "Specimen_names,specimen,_sqlite_stat,specimen_postings,specimen_names_2");
   CAF_CHECK(contains(select("all.db", "SELECT warnings FROM kommander_export"), "is named specimen_names_2"));
@@ -245,7 +253,7 @@ CAF_TEST(each type has its exact value and each name is unique) {
   CAF_CHECK_EQUAL(select("all.db", "SELECT * FROM specimen_names_2"), "full|red|rot");
   CAF_CHECK_EQUAL(select("all.db", "SELECT consistent, json_array_length(warnings) FROM kommander_export"), "1|1");
 
-  output_of("kommanderctl backup export all lines/ --format jsonl");
+  output_of("kommanderctl backup export all lines/ --format jsonl --force");
   CAF_CHECK_EQUAL(output_of("grep full lines/specimen.jsonl"),
                   R"({"actor":"full","large":18446744073709551615,"order":-5,"actor_2":{"base64":"/w=="},)"
                   R"("Actor_3":"a\u0000b","flag":true,"ratio":0.1,"odd":"NaN","tint":"red",)"
@@ -298,7 +306,7 @@ CAF_TEST(open work is exported and garbage is not ) {
                   R"(ann|bob|{"cents":-1}|no debts|0)");
 }
 
-CAF_TEST(a value that the backup does not determine is null with a warning) {
+CAF_TEST(a value that the backup does not determine fails the export or is null by force) {
   if (lacks_sqlite())
     return;
   start<before::card>();
@@ -309,7 +317,7 @@ CAF_TEST(a value that the backup does not determine is null with a warning) {
   options.replace_schema = call(actors->node(), get_partition_map{})->metadata.at("durable.schema").version;
   start<after::card>(options);
   send<after::card>("saved", coin{});
-  export_now("cards");
+  export_by_force("cards", "card.limit is null");
   CAF_CHECK_EQUAL(select("cards.db", "SELECT * FROM card ORDER BY actor"),
                   "old|1|null|0\nsaved|0|500|0\nwrong|null|null|null");
   auto warnings = select("cards.db", "SELECT value FROM kommander_export, json_each(warnings)");
