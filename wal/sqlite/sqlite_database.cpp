@@ -77,6 +77,10 @@ failure_or<std::unique_ptr<sqlite_database>> sqlite_database::open(const std::st
       return checked.error();
     if (auto checked = check_write_ahead_file(file + "-wal"); sync_writes && !checked)
       return checked.error();
+    // This library keeps the write-ahead file. While that exists, a missing checksum can only be damage.
+    if (::access((file + "-wal").c_str(), F_OK) != 0)
+      if (auto added = add_missing_checksums(file); !added)
+        return added.error();
   }
   sqlite3* opened = nullptr;
   auto checksummed = checksummed_vfs(vfs);
@@ -94,10 +98,15 @@ failure_or<done> sqlite_database::set_up(access mode, bool sync_writes) {
   sqlite3_extended_result_codes(database_.get(), 1);
   auto reserved = page_checksum_bytes;
   sqlite3_file_control(database_.get(), "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
+  auto keeps_write_ahead_file = 1;
+  sqlite3_file_control(database_.get(), "main", SQLITE_FCNTL_PERSIST_WAL, &keeps_write_ahead_file);
   sqlite3_busy_timeout(database_.get(), 10'000); // another thread of this process may hold the lock
-  const char* settings[] = {sync_writes ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=OFF", autocheckpoint_pragma,
+  const char* settings[] = {sync_writes ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=OFF",
+                            autocheckpoint_pragma,
                             "PRAGMA secure_delete=OFF", // overwriting erased records with zeros is expensive
-                            "PRAGMA cache_size=-8192", "PRAGMA temp_store=MEMORY"};
+                            "PRAGMA journal_size_limit=1099511627776", // with any limit, closing empties the kept file
+                            "PRAGMA cache_size=-8192",
+                            "PRAGMA temp_store=MEMORY"};
   for (const auto* setting : settings)
     if (auto set = run(setting); !set)
       return set;
@@ -117,6 +126,7 @@ failure_or<done> sqlite_database::set_up(access mode, bool sync_writes) {
     // page cache.
     if (sqlite3_wal_checkpoint_v2(database_.get(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr) != SQLITE_OK)
       return failed("be checkpointed");
+    sqlite3_db_release_memory(database_.get()); // pages from the write-ahead file of release 0.11 have stale checksums
   }
   return prepare(mode);
 }

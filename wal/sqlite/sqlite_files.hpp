@@ -9,11 +9,15 @@ namespace kommander {
 
 /// Returns the name of a VFS that checksums every database page, so that a flipped bit becomes a read error. The last
 /// `page_checksum_bytes` of a page hold the little-endian XXH3-64 of its page number and its other bytes. The
-/// write-ahead file has SQLite's own checksums. `underlying` names the wrapped VFS; null selects the default. Returns
-/// an empty string if SQLite does not know that name.
+/// write-ahead file has SQLite's own checksums, and zeros in those bytes. `underlying` names the wrapped VFS; null selects
+/// the default. Returns an empty string if SQLite does not know that name.
 std::string checksummed_vfs(const char* underlying);
 
 inline constexpr int page_checksum_bytes = 8;
+
+/// Gives a checksum to each page that has zeros instead. Any other SQLite leaves such pages after a crash, even if it only
+/// reads: on closing, it copies the write-ahead file into the database, and deletes it. The database must not be open.
+failure_or<done> add_missing_checksums(const std::string& file);
 
 /// Checks a database's write-ahead file before SQLite reads it, and fails with the file and offset if an acknowledged
 /// transaction is damaged. SQLite would silently drop everything after the first invalid frame. But it starts a

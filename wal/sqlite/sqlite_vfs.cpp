@@ -1,7 +1,11 @@
 // SQLite VFS shim that adds checksums to database pages and forwards all other calls.
+#include <fcntl.h>
 #include <sqlite3.h>
+#include <unistd.h>
 #include <xxhash.h>
 
+#include <array>
+#include <cerrno>
 #include <cstring>
 #include <map>
 #include <memory>
@@ -10,6 +14,7 @@
 #include <vector>
 
 #include "actors/common/byte_order.hpp"
+#include "wal/directory.hpp"
 #include "wal/sqlite/sqlite_files.hpp"
 
 namespace kommander {
@@ -30,6 +35,10 @@ sqlite3_file* underlying(sqlite3_file* file) {
 bool is_page(sqlite3_file* file, int size, sqlite3_int64 offset) {
   return reinterpret_cast<checked_file*>(file)->has_pages && size >= 512 && (size & (size - 1)) == 0
          && offset % size == 0;
+}
+
+bool is_zero(const unsigned char* data, int size) {
+  return data[0] == 0 && std::memcmp(data, data + 1, static_cast<std::size_t>(size - 1)) == 0;
 }
 
 void put_checksum(unsigned char* into, const unsigned char* page, int size, sqlite3_int64 offset) {
@@ -54,13 +63,15 @@ int read_file(sqlite3_file* file, void* into, int size, sqlite3_int64 offset) {
   auto code = underlying(file)->pMethods->xRead(underlying(file), into, size, offset);
   if (code != SQLITE_OK || !is_page(file, size, offset))
     return code;
-  const auto* page = static_cast<const unsigned char*>(into);
-  if (page[0] == 0 && std::memcmp(page, page + 1, static_cast<std::size_t>(size - 1)) == 0)
+  auto* page = static_cast<unsigned char*>(into);
+  if (is_zero(page, size))
     return SQLITE_OK; // never written, so not part of SQLite's B-tree
   unsigned char expected[page_checksum_bytes];
   put_checksum(expected, page, size, offset);
-  if (std::memcmp(expected, page + size - page_checksum_bytes, page_checksum_bytes) == 0)
+  if (auto* stored = page + size - page_checksum_bytes; std::memcmp(expected, stored, page_checksum_bytes) == 0) {
+    std::memset(stored, 0, page_checksum_bytes); // or the changed page would take it into the write-ahead file
     return SQLITE_OK;
+  }
   sqlite3_log(SQLITE_IOERR_DATA, "page %lld of a log does not verify", offset / size + 1);
   return SQLITE_IOERR_DATA;
 }
@@ -151,7 +162,37 @@ std::unique_ptr<registered_vfs> make_vfs(const char* underlying_name, sqlite3_vf
   return created;
 }
 
+/// Returns false after an error, which is in `errno`.
+bool fill_checksums(int file) {
+  std::array<char, 2> field{};
+  if (auto got = ::pread(file, field.data(), field.size(), 16); got != std::ssize(field))
+    return got >= 0;
+  auto stored = static_cast<int>(read_big_endian({field.data(), field.size()}));
+  auto size = stored == 1 ? 65'536 : stored; // https://sqlite.org/fileformat2.html#page_size
+  if (size < 512 || (size & (size - 1)) != 0)
+    return true; // SQLite reports the damage
+  std::vector<unsigned char> page(static_cast<std::size_t>(size));
+  auto* checksum = page.data() + size - page_checksum_bytes;
+  for (off_t offset = 0;; offset += size) {
+    if (auto got = ::pread(file, page.data(), page.size(), offset); got != size)
+      return got >= 0 && ::fdatasync(file) == 0;
+    if (!is_zero(checksum, page_checksum_bytes) || is_zero(page.data(), size))
+      continue;
+    put_checksum(checksum, page.data(), size, offset);
+    if (::pwrite(file, checksum, page_checksum_bytes, offset + size - page_checksum_bytes) != page_checksum_bytes)
+      return false;
+  }
+}
+
 } // namespace
+
+failure_or<done> add_missing_checksums(const std::string& file) {
+  auto opened = ::open(file.c_str(), O_RDWR | O_CLOEXEC);
+  auto error = opened >= 0 && fill_checksums(opened) ? 0 : errno;
+  if (opened >= 0)
+    ::close(opened);
+  return error == 0 ? failure_or<done>{done{}} : open_failure(file, std::strerror(error));
+}
 
 std::string checksummed_vfs(const char* underlying_name) {
   static std::mutex mutex;

@@ -83,6 +83,36 @@ CAF_TEST(a database of another program is rejected and not changed) {
   run(directory / "log/shard-0.sqlite", "INSERT INTO customers VALUES('still there')");
 }
 
+CAF_TEST(a read with the stock SQLite after a crash keeps all entries) {
+  temporary_directory directory;
+  auto path = directory / "log";
+  for (std::uint64_t round = 0; round < 3; ++round) { // the later ones change pages that have a checksum
+    image crashed;
+    {
+      auto log = open(sqlite_wal(path));
+      write(*log, append(1, 100 * round + 1, 100 * round + 100, 1, 500));
+      crashed = image_of(path);
+    }
+    restore(path, crashed);
+    run(path + "/shard-0.sqlite", "SELECT count(*) FROM log");
+    CAF_REQUIRE(!std::filesystem::exists(path + "/shard-0.sqlite-wal"));
+    CAF_REQUIRE(holds(*open(sqlite_wal(path)), 1, make_entries(1, 100 * round + 100, 1, 500)));
+  }
+}
+
+CAF_TEST(a missing checksum is damage unless another program has closed the database) {
+  quiet logs;
+  temporary_directory directory;
+  auto path = directory / "log";
+  { write(*open(sqlite_wal(path)), append(1, 1, 3, 1)); }
+  auto files = image_of(path);
+  CAF_CHECK(files.at("shard-0.sqlite-wal").empty());
+  auto& database = files.at("shard-0.sqlite");
+  std::fill(database.end() - 8, database.end(), '\0');
+  restore(path, files);
+  rejection_to_open(path);
+}
+
 CAF_TEST(another format version is rejected) {
   temporary_directory directory;
   auto path = directory / "log";
