@@ -368,8 +368,9 @@ void database::check_files(const rocksdb::Options& db_options) const {
     throw std::runtime_error{damage + remedy};
   if (!std::filesystem::exists(directory() + "/CURRENT"))
     return;
-  std::unique_ptr<rocksdb::DB> read_only;
-  auto outcome = open_rocksdb(db_options, directory(), read_only, rocksdb_access::read_only);
+  read_only_rocksdb opened{db_options, directory()};
+  auto* read_only = opened.get();
+  auto outcome = opened.outcome();
   std::string found;
   if (outcome.ok())
     outcome = read_only->Get({}, "format", &found);

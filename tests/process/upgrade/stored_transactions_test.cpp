@@ -218,10 +218,10 @@ std::map<std::string, kommander::bytes> read_rows(const std::string& directory) 
   namespace storage = kommander::row_storage;
   constexpr std::size_t table_offset = 10; // after 'p', the partition id and the slot
   constexpr std::size_t name_offset = table_offset + 1 + storage::hash_bytes;
-  std::unique_ptr<rocksdb::DB> db;
-  CAF_REQUIRE(kommander::open_rocksdb({}, directory, db, kommander::rocksdb_access::read_only).ok());
+  kommander::read_only_rocksdb db{{}, directory};
+  CAF_REQUIRE(db.outcome().ok());
   std::map<std::string, kommander::bytes> rows;
-  std::unique_ptr<rocksdb::Iterator> each{db->NewIterator({})};
+  std::unique_ptr<rocksdb::Iterator> each{db.get()->NewIterator({})};
   for (each->Seek("p"); each->Valid(); each->Next()) {
     auto key = each->key().ToString();
     auto is_row = key.size() > name_offset && key[table_offset - 1] == '0' // no snapshot has switched the slots

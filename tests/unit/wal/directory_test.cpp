@@ -226,3 +226,21 @@ CAF_TEST(a log with a lost or emptied metadata file is rejected without a change
       CAF_CHECK(image_of(directory / "copy") == damaged);
     }
 }
+
+CAF_TEST(a RocksDB that is opened for reading deletes no file of a writer) {
+  temporary_directory directory;
+  auto path = directory / "rocks";
+  auto writer = open_plainly(path);
+  {
+    kommander::read_only_rocksdb reader{{}, path};
+    CAF_REQUIRE(reader.outcome().ok());
+    CAF_REQUIRE(writer->Put({}, "key", "value").ok() && writer->Flush({}).ok());
+    for (const auto& [name, content] : image_of(path)) { // what some releases of RocksDB do on closing
+      CAF_CHECK(!reader.get()->GetEnv()->DeleteFile(path + "/" + name).ok());
+      CAF_CHECK(!reader.get()->GetFileSystem()->DeleteFile(path + "/" + name, {}, nullptr).ok());
+    }
+  }
+  writer.reset();
+  std::string found;
+  CAF_CHECK(open_plainly(path)->Get({}, "key", &found).ok() && found == "value");
+}
