@@ -203,8 +203,11 @@ int restart_until_suspended(cluster& servers, customers& load, const std::string
   std::vector<int> restarts(servers.size());
   auto is_suspended = [&] {
     for (std::size_t i = 0; i < servers.size(); ++i)
-      if (!servers.process(i).alive())
+      if (!servers.process(i).alive()) {
+        if (reason == "called exit") // systemd would restart nothing after the handler's status 0
+          CAF_CHECK((servers.process(i).await_end(timeout) == ending{1, 0}));
         servers.kill(i), servers.start(i), ++restarts[i];
+      }
     auto found = call(load.bank.inspector(), list_problems{.kind = problem_kind::suspended_actor});
     return found && std::ranges::any_of(found->problems, [&](const auto& x) {
              return x.actor.name == name && contains(x.reason, reason);

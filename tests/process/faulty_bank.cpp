@@ -32,7 +32,7 @@ void fail(const std::string& name) {
   if (name == "exit") {
     // Other threads keep running while `exit` destroys static objects, so one of them may crash.
     std::atexit([] { std::thread{[] { std::abort(); }}.join(); });
-    std::exit(3);
+    std::exit(0);
   }
   if (name.starts_with("abort"))
     std::abort();

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <thread>
 
@@ -55,14 +57,15 @@ private:
   std::unique_ptr<char[]> memory_;
 };
 
-/// Records a call of `exit`, which destroys the caller's thread-local objects first. An `atexit` function would run too
-/// late: by then, another thread may have crashed on a destroyed static object.
+/// Turns a handler's call of `exit`, which destroys the caller's thread-local objects first, into a failure. With the handler's
+/// own status, such as 0, a supervisor might restart no replica. Other threads could also crash on destroyed static objects.
 struct exit_guard {
   ~exit_guard() {
-    if (thread_entry == nullptr)
+    if (thread_entry == nullptr || handling_process != ::getpid())
       return;
     crash_log::record_crash(0, /*is_own=*/true);
-    handling_process = 0; // such a crash is not the fault of the actor that suffers it
+    std::fflush(stdout);
+    std::_Exit(EXIT_FAILURE);
   }
 };
 
