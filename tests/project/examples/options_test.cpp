@@ -665,3 +665,21 @@ CAF_TEST(one check lists each setting that is refused) {
             "--proposal-timeout is \"30\"", "--log-file is \"~/log\"", "--shared-secret has only 5 bytes",
             "--client-secret-file is not set"});
 }
+
+CAF_TEST(only the servers of the Helm chart get the keys of nodes) {
+  if (kommander::test::skipped(kommander::test::missing_program("helm")))
+    return;
+  auto render = [](const std::string& name) {
+    return kommander::test::run_shell("helm template ledger '" KOMMANDER_SOURCE_DIR "/examples/server/deploy/chart' "
+                                      "--kube-version 1.30.0 --set image=x,backup.schedule=@daily,backup.claim=b,"
+                                      "restore.directory=/backup -s templates/"
+                                      + name + ".yaml");
+  };
+  for (const std::string name : {"backup", "check", "statefulset"}) {
+    auto found = render(name);
+    CAF_CHECK(found.says("key: ledger-0.client.key") && !found.says("key: ledger-0.key"));
+    auto other_containers = found.output.substr(0, found.output.find("- name: server"));
+    CAF_CHECK(other_containers.contains("{name: client, mountPath")
+              && !other_containers.contains("name: certificates"));
+  }
+}

@@ -30,13 +30,13 @@ spec:
               resources:
                 requests: {cpu: 100m, memory: 128Mi}
               volumeMounts:
-                - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+                - {name: client, mountPath: /etc/kommander/certificates, readOnly: true}
                 - {name: tmp, mountPath: /var/tmp}
                 {{- if .Values.backup.claim }}
                 - {name: backup, mountPath: /backup}
                 {{- end }}
           volumes:
-            - {name: certificates, secret: {secretName: {{ .Release.Name }}-certificates, defaultMode: 0440}}
+            - {{- include "kommander.client-volume" . | nindent 14 }}
             - {name: tmp, emptyDir: {}}
             {{- with .Values.backup.claim }}
             - {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}

@@ -30,6 +30,6 @@ spec:
             requests: {cpu: 10m, memory: 64Mi}
             limits: {memory: 256Mi}
           volumeMounts:
-            - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+            - {name: client, mountPath: /etc/kommander/certificates, readOnly: true}
       volumes:
-        - {name: certificates, secret: {secretName: {{ .Release.Name }}-certificates, defaultMode: 0440}}
+        - {{- include "kommander.client-volume" . | nindent 10 }}

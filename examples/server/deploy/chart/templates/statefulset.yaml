@@ -38,7 +38,7 @@ spec:
             - {name: COMMAND, value: {{ .Values.restore.command | quote }}}
             - {name: UNTIL, value: {{ .Values.restore.until | quote }}}
             - {name: KOMMANDER_NODES, value: "{{ .Release.Name }}-client:7101"}
-            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/$(POD).conf}
+            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/{{ .Release.Name }}-0.conf}
             {{- range .Values.backup.env }}
             - {{ toJson . }}
             {{- end }}
@@ -46,7 +46,7 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kommander}
-            - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+            - {name: client, mountPath: /etc/kommander/certificates, readOnly: true}
             - {name: tmp, mountPath: /tmp}
             {{- if .Values.restore.directory }}
             - {name: backup, mountPath: /backup, readOnly: true}
@@ -109,6 +109,9 @@ spec:
       volumes:
         - {name: certificates, secret: {secretName: {{ .Release.Name }}-certificates, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
+        {{- if $restores }}
+        - {{- include "kommander.client-volume" . | nindent 10 }}
+        {{- end }}
         {{- if .Values.restore.directory }}
         - {name: backup, persistentVolumeClaim: {claimName: {{ .Values.backup.claim | quote }}, readOnly: true}}
         {{- end }}
