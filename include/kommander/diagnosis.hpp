@@ -412,13 +412,13 @@ enum class finding_severity : std::uint8_t {
 /// Returns the enumerator's name.
 std::string_view to_string(finding_severity x) noexcept;
 
-/// Returns the severity of all findings with this code.
+/// Returns the usual severity of findings with this code.
 finding_severity severity_of(finding_code x) noexcept;
 
 /// A problem found in the cluster.
 struct finding {
   finding_code code = finding_code::no_cluster;           ///< The kind of problem.
-  finding_severity severity = finding_severity::critical; ///< Equal to `severity_of(code)`.
+  finding_severity severity = finding_severity::critical; ///< `severity_of(code)`, or critical in a worse case.
   raft_id node;                                           ///< Affected node, or 0 for several or the whole cluster.
   std::vector<partition_id> partitions; ///< Affected partitions, sorted. Empty if not partition-specific.
   std::string text;                     ///< Human-readable description and cause.

@@ -910,7 +910,7 @@ struct repair_actor {
   /// fails with `version_conflict`.
   std::optional<std::uint64_t> version = {};
   std::string key = {};                      ///< `send`: the idempotency key. Required.
-  bool force = false;                        ///< `send`: run the handler even if it is suspended.
+  bool force = false;                        ///< `send`: even if suspended. `resume_cluster`: even if outdated.
   std::optional<durable_id> receiver = {};   ///< `purge`: only the messages to this actor.
   std::uint64_t limit = inspection_page_max; ///< Any purge: the maximum number of items, 1 to `inspection_page_max`.
   std::string after =
@@ -991,7 +991,7 @@ struct type_counts {
 /// Response to `count_actors`.
 struct actor_counts {
   std::vector<type_counts> types; ///< Every type that some leader knows or stores, sorted.
-  /// Set while the cluster is paused after a restore: the time of its backup, since 1970.
+  /// Set while the cluster is paused: the time of the restored backup, or of the recovery, since 1970.
   std::optional<std::chrono::milliseconds> paused_backup_time = {};
   bool is_backup_inconsistent = false; ///< True during that pause if the backup is an inconsistent salvage.
 };

@@ -49,7 +49,7 @@ struct application_config : caf::actor_system_config {
 /// or joins an existing one. On later starts, the log defines the membership and only the addresses are used.
 struct static_discovery {
   /// The initial members, which must all start with the same list. With `join`, members of the existing cluster.
-  std::vector<node_info> members;
+  std::vector<node_info> members;            ///< A node that lists only itself admits no other.
   bool join = false;                         ///< True if a node with an empty log joins an existing cluster.
   std::map<raft_id, std::string> names = {}; ///< Node names for logging. Defaults to those in `members`.
 };
@@ -350,7 +350,7 @@ failure_or<recovery_report> inspect_offline(const wal_factory& log);
 ///
 /// The cluster gets a new random id, so it and the old cluster reject each other. Run this on *one* survivor only: two
 /// recovered survivors are two clusters. Stop all other members and delete their logs; they then rejoin automatically.
-///
+/// Durable actors are paused afterwards, as after a restore.
 /// Fails without changes if the log is in use or belongs to another node, or if the node is already the only voter.
 /// Unless `force` is set, it also fails if a majority may be alive (voters accept connections or are missing from
 /// `members`), if the survivor is a non-voter or read-only, or if the log is quarantined or corrupt. Blocks for the

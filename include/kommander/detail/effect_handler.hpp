@@ -10,7 +10,7 @@ namespace kommander {
 /// Describes one attempt to an effect handler.
 struct effect_info {
   /// The same for all attempts: the key given to `emit`, or else 32 hex digits. Pass it to the service for deduplication.
-  /// The digits are derived from what has caused the effect, so they usually survive a restore (durable-effects.md).
+  /// The digits are derived from what has caused the effect, so they usually survive a restore.
   std::string id;
   durable_id actor;           ///< The actor that emitted the effect.
   std::uint64_t failures = 0; ///< Number of recorded failures so far. Even with 0, an earlier attempt may have run.
