@@ -97,7 +97,7 @@ kommander_module(kv_node USES common PART_OF kv COLD
 kommander_module(durable USES common
   ACTORS durable/storage/rows.cpp durable/rules.cpp durable/handler/table.cpp durable/storage/actor_rows.cpp durable/handler/handler_invoker.cpp
          durable/handler/actor_batch.cpp durable/handler/requests.cpp durable/messaging/outbox.cpp durable/handler/inbox_dedup.cpp durable/handler/timers.cpp
-         durable/handler/asks.cpp durable/effects/effects.cpp durable/effects/effect_ids.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp durable/storage/salvaged_asks.cpp
+         durable/handler/asks.cpp durable/effects/effects.cpp durable/handler/effect_ids.cpp durable/effects/effect_executor.cpp durable/handler/dead_letters.cpp durable/backlog.cpp durable/storage/cleanup.cpp durable/storage/due_scanner.cpp durable/storage/salvaged_asks.cpp
          durable/host_context.cpp durable/messaging/inbox.cpp durable/processor/pending_tasks.cpp durable/processor/job_runner.cpp
          durable/handler/context.cpp durable/handler/outcome.cpp durable/handler/promises.cpp
          durable/handler/history.cpp durable/handler/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp

@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "kommander/config.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander {
 

@@ -1,4 +1,5 @@
-#include "kommander/text_input.hpp"
+// The readers of text input that text_encoding.hpp declares.
+#include "kommander/text_encoding.hpp"
 
 #include <algorithm>
 #include <array>

@@ -6,7 +6,6 @@
 
 #include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
-#include "kommander/text_input.hpp"
 
 namespace kommander::kv::web {
 

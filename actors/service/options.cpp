@@ -7,7 +7,7 @@
 
 #include "actors/common/security_problems.hpp"
 #include "actors/node/configured_members.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::server {
 

@@ -22,7 +22,7 @@
 #include "actors/service/log_file.hpp"
 #include "actors/service/systemd.hpp"
 #include "kommander/detail/network_setup.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::server {
 

@@ -13,7 +13,7 @@
 #include "actors/service/arguments.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "kommander/raft.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander {
 

@@ -2,7 +2,7 @@
 
 #include "output.hpp"
 
-#include <kommander/text_input.hpp>
+#include <kommander/text_encoding.hpp>
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -3,7 +3,7 @@
 #include "command_line.hpp"
 #include "output.hpp"
 
-#include <kommander/text_input.hpp>
+#include <kommander/text_encoding.hpp>
 
 #include <cerrno>
 #include <cstdlib>

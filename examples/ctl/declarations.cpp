@@ -2,7 +2,7 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 #include <kommander/kv.hpp>
-#include <kommander/text_input.hpp>
+#include <kommander/text_encoding.hpp>
 
 #include <charconv>
 

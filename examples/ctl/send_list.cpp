@@ -1,7 +1,6 @@
 #include "send_list.hpp"
 
 #include <kommander/text_encoding.hpp>
-#include <kommander/text_input.hpp>
 
 #include <spdlog/fmt/fmt.h>
 

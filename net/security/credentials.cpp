@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "actors/common/byte_order.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 #include "net/security/certificate.hpp"
 #include "net/security/keys.hpp"
 

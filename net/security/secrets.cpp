@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::net {
 

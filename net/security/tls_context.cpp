@@ -1,5 +1,5 @@
 #include "net/security/tls_context.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -13,7 +13,6 @@
 #include "kommander/detail/encoding.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/text_encoding.hpp"
-#include "kommander/text_input.hpp"
 
 namespace kommander::durable {
 

@@ -227,7 +227,7 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) {
   check_thread();
   auto size = rows_.size_since_savepoint() + extra_bytes;
   if (traced_outputs_ != 0) // a handler must not fail only because it is traced
-    size -= std::min(size, traced_outputs_ * encode(trace_).size());
+    size -= std::min(size, traced_outputs_ * encode(origin_.trace).size());
   if (size <= durable_outcome_bytes_max)
     return;
   throw usage_error{{status::payload_too_large,
@@ -237,10 +237,10 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) {
 }
 
 trace_context handler_invoker::pass_trace() {
-  if (!trace_ || traced_outputs_ == traced_outputs_max)
+  if (!origin_.trace || traced_outputs_ == traced_outputs_max)
     return {};
   ++traced_outputs_;
-  return trace_;
+  return origin_.trace;
 }
 
 void handler_invoker::require_alive(const char* function) const {
@@ -424,7 +424,7 @@ void handler_invoker::emit(std::optional<std::string_view> name, std::optional<s
     congestion_ = describe_actor(self()) + " has reached the limit of " + std::to_string(ordered_effects_max)
                   + " ordered effects of the type " + effect.type + "; retry once the oldest have ended";
   record_output(output_kind::effect, effect.type);
-  auto id = next_effect_id(cause_, self(), effect, context_.random);
+  auto id = next_effect_id(origin_.cause, self(), effect, context_.random);
   effect_row added{.effect = std::move(effect),
                    .id = std::move(id),
                    .time = now(),

@@ -5,7 +5,7 @@
 #include <set>
 #include <thread>
 
-#include "actors/durable/effects/effect_ids.hpp"
+#include "actors/durable/handler/effect_ids.hpp"
 #include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
@@ -74,6 +74,12 @@ void throw_if_error(const std::optional<failure>& error);
 /// True if the outcome handler takes this very struct, rather than another with its name, and this result or none.
 bool takes_outcome(const detail::durable_handler* handler, detail::shape_source message, const std::type_info& result);
 
+/// What the current input passes on to the outputs of its handler.
+struct input_origin {
+  trace_context trace;
+  effect_cause cause;
+};
+
 class handler_invoker final : private detail::invocation {
 public:
   /// `indexes` are those of the partition, or null if there is none.
@@ -106,12 +112,12 @@ public:
 
   /// Returns the trace of the current input, which new messages, timers and effects inherit. Set it with a `trace_scope`.
   trace_context& trace() noexcept {
-    return trace_;
+    return origin_.trace;
   }
 
   /// Returns what new effects derive their ids from. Set it with a `cause_scope`.
   effect_cause& cause() noexcept {
-    return cause_;
+    return origin_.cause;
   }
 
   /// Gives a message its position and trace, and puts it into the outbox.
@@ -248,8 +254,7 @@ private:
   std::unique_ptr<detail::durable_object> object_; ///< Null until loaded, and after a failed run.
   const std::thread::id thread_ = std::this_thread::get_id();
   const std::size_t history_size_ = context_.app->history_size(rows_.actor().type);
-  trace_context trace_;
-  effect_cause cause_;
+  input_origin origin_;
   participation participation_ = participation::none;
   // State of the current run:
   transaction_needs needs_;

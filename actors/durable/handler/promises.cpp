@@ -121,7 +121,7 @@ void handler_invoker::return_result(const promise_ticket& ticket, const durable_
   content.message = ask.message;
   content.asker = asker;
   content.ask = ask.ask;
-  content.trace = trace_;
+  content.trace = origin_.trace;
   put_promise(ticket.number, content);
 }
 
@@ -129,7 +129,7 @@ void handler_invoker::complete_promise(std::uint64_t promise, promise_row conten
                                        post_commit_actions& actions) {
   rows_.erase(rows_.promise_row_name(promise));
   if (content.asker) {
-    trace_scope traced{trace_, content.trace};
+    trace_scope traced{origin_.trace, content.trace};
     post(*content.asker, {.message = std::move(content.message), .ask = content.ask, .outcome = to_outcome(result)});
     actions.receivers.insert(*content.asker);
   } else if (content.retention > millis{0}) {

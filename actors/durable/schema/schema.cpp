@@ -10,7 +10,7 @@
 #include "actors/common/strings.hpp"
 #include "actors/durable/schema/index_fields.hpp"
 #include "actors/durable/schema/trim.hpp"
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
 

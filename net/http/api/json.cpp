@@ -5,7 +5,6 @@
 
 #include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
-#include "kommander/text_input.hpp"
 
 namespace kommander::net {
 

@@ -1,5 +1,5 @@
 /// Files, JSON and times as people save and type them.
-#include "kommander/text_input.hpp"
+#include "kommander/text_encoding.hpp"
 
 #define CAF_SUITE text_input
 #include <caf/test/unit_test.hpp>

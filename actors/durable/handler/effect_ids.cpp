@@ -1,4 +1,4 @@
-#include "actors/durable/effects/effect_ids.hpp"
+#include "actors/durable/handler/effect_ids.hpp"
 
 #include <array>
 #include <new>
