@@ -24,16 +24,16 @@ detail::encoded_struct& next_release(const char* fields, const char* renames = "
 }
 
 struct recorded_cluster : cluster_test::virtual_cluster {
-  recorded_cluster() {
+  recorded_cluster() : virtual_cluster{{}} {
     next_release("to, from");
     start_all();
     await_record("from");
   }
 
   void await_record(const std::string& field) {
-    wait_until([&] { return map().metadata[field_orders::name].content.view().contains(field); },
-               "the fields are recorded");
-    run_for(1s);
+    scheduler.run_for(10s);
+    auto map = call(1, get_partition_map{}).value();
+    CAF_REQUIRE(map.metadata[field_orders::name].content.view().contains(field));
   }
 
   /// Returns why node 1 does not start. Empty if it does.
