@@ -5,6 +5,8 @@
 #include <numeric>
 #include <sstream>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "kommander/config.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -125,8 +127,11 @@ std::size_t edit_distance(std::string_view x, std::string_view y) {
 failure_or<std::chrono::milliseconds> parse_duration(std::string_view text) {
   // The clocks count nanoseconds in 63 bits, and callers add the duration to the current time.
   constexpr std::uint64_t hundred_years = std::uint64_t{36'500} * 86'400'000;
-  auto has_unit = text.find_first_not_of("0123456789. \t") != std::string_view::npos;
-  if (auto amount = parse_amount(text, duration_units, hundred_years); amount && (has_unit || *amount == 0))
+  auto amount = parse_amount(text, duration_units, hundred_years);
+  if (amount.value_or(0) != 0 && text.find_first_not_of("0123456789. \t") == std::string_view::npos)
+    return invalid_argument(
+      fmt::format(R"("{0}" is not a duration: {0} needs a unit, for example {0}s. Units: ms, s, min, h, d)", text));
+  if (amount)
     return std::chrono::milliseconds{static_cast<std::int64_t>(*amount)};
   return invalid_argument("\"" + std::string{text}
                           + "\" is not a duration: write whole milliseconds with a unit, like 500ms, 5s, 2min or 1h");

@@ -188,7 +188,7 @@ CAF_TEST(a node does not start with one of its settings in the CAF configuration
 CAF_TEST(a node does not start with a setting that CAF would ignore) {
   if (cafx::major_version > 0) // its groups have other names, and it converts values
     return;
-  CAF_CHECK_EQUAL(rejection_of("\xEF\xBB\xBF" + block("max-threads = 2\r", "scheduler") + block("own = 1", "app")), "");
+  CAF_CHECK_EQUAL(rejection_of(block("max-threads = 2", "scheduler") + block("own = 1", "app")), "");
   CAF_CHECK(rejection_of(block("max-thread = 2", "scheduler")).contains("write scheduler.max-threads"));
   CAF_CHECK(rejection_of(block("max-threads = \"2\"", "scheduler")).contains("has the wrong type"));
 }

@@ -315,7 +315,7 @@ CAF_TEST(where every tenth packet is lost no entry is lost and no node is declar
   constexpr auto eviction_grace = 1000ms;
   constexpr auto long_enough_to_evict = 9s; // suspicion_timeout, the grace period, and a reserve
   cluster_options options{.nodes = 5, .partitions = 2};
-  options.arguments = {"--dead-member-eviction-grace=" + std::to_string(eviction_grace.count()),
+  options.arguments = {"--dead-member-eviction-grace=" + std::to_string(eviction_grace.count()) + "ms",
                        "--eviction-voters-min=1"};
   with_network(options, [&](network& net, cluster& servers, client& user) {
     std::optional<busy_processors> busy;

@@ -70,7 +70,7 @@ CAF_TEST(a wrong or unreadable configuration names the file and the remedy) {
   auto path = own_config(home, "token-file = token\n");
   auto token = home / ".config/kommander/token";
   std::ofstream{token};
-  CAF_CHECK(rejects("has no token"));
+  CAF_CHECK(rejects("has nothing in its first line"));
   CAF_CHECK(rejects("--certificate: cannot read", "--certificate absent.pem"));
   std::filesystem::permissions(token, std::filesystem::perms::none);
   CAF_CHECK(rejects("kommander/token: Permission denied. Run the command with sudo"));

@@ -375,19 +375,21 @@ CAF_TEST(events and entries are printed line by line) {
 }
 
 CAF_TEST(commands over HTTP reach a node whose IPv6 address has letters) {
-  if (kommander::test::skipped(std::filesystem::exists("/proc/net/if_inet6") ? "" : "this machine has no IPv6"))
+  temporary_directory files;
+  auto in_own_network = [&](const std::string& script) {
+    return run_program(files, {"/usr/bin/unshare", "--net", "sh", "-c",
+                               "ip link set lo up && ip address add fd00::1 dev lo nodad || exit; " + script,
+                               server_path(), ctl_path(), files / "data"});
+  };
+  if (kommander::test::skipped(in_own_network("true").end == done ? "" : "it needs root, iproute2 and IPv6"))
     return;
-  const std::string host = "::ffff:7f00:1"; // 127.0.0.1
-  kommander::test::temporary_directory files;
-  auto client_port = std::to_string(next_port());
-  kommander::test::child server{
-    {.arguments = {server_path(), "--host=" + host, "--port=" + std::to_string(next_port()),
-                   "--client-port=" + client_port, "--http-port=" + std::to_string(next_port()),
-                   "--data-dir=" + files / "data", "--allow-unauthenticated-cluster"},
-     .output = files / "log"}};
-  CAF_CHECK(eventually([&] {
-    return run_program(files, {ctl_path(), "--node=[" + host + "]:" + client_port, "events", "--count=1"}).end == done;
-  }));
+  auto events = in_own_network(R"(
+    "$0" --host=fd00::1 --port=7001 --client-port=7101 --http-port=7201 --data-dir="$2" --allow-unauthenticated-cluster &
+    trap 'kill $!; wait' EXIT
+    until "$1" '--node=[fd00::1]:7101' health; do kill -0 $! || exit; sleep 0.1; done
+    "$1" '--node=[fd00::1]:7101' events --count=1)");
+  CAF_MESSAGE(events.output);
+  CAF_CHECK(events.end == done);
 }
 
 CAF_TEST(a member with an empty disk does not count for a majority until it has returned) {

@@ -118,7 +118,7 @@ CAF_TEST(all pages are printed and odd names survive the pipe into send all) {
     return fmt::format(" | kommanderctl actor send-all order update '{1}' --from - --job {0} --idempotency-key {0} -y",
                        job, fields);
   };
-  output_of("seq 1000 2099" + send_all("numbers", R"({"phase": "charging"})"));
+  output_of(R"(seq -f '{"name": "%g"}' 1000 2099)" + send_all("numbers", R"({"phase": "charging"})"));
   for (const auto* command : {"kommanderctl actor find order by_phase charging", "kommanderctl actor list order"}) {
     CAF_CHECK(output_of(command) == output_of("seq 1000 2099"));
     CAF_CHECK(output_of(fmt::format("{} --count 1001 --states | cut -d ' ' -f 1", command))

@@ -224,9 +224,14 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "count_response.paused_backup_time",
                                             "count_response.is_backup_inconsistent"};
 
-enum class field_set { format_1, format_2, format_3 };
+const std::set<std::string> format_4_fields{"actor_request.key_owner", "actor_request.is_administrator",
+                                            "idempotency_row.owner", "timer_row.id"};
+
+enum class field_set { format_1, format_2, format_3, format_4 };
 
 field_set first_set_with(const std::string& field) {
+  if (format_4_fields.contains(field))
+    return field_set::format_4;
   if (format_3_fields.contains(field))
     return field_set::format_3;
   return appended_fields.contains(field) ? field_set::format_2 : field_set::format_1;
@@ -292,6 +297,8 @@ void add_filled(named_samples& all) {
         all[name + "_filled_2"] = second;
       if (third.content != second.content)
         all[name + "_filled_3"] = third;
+      if (auto fourth = sample_with(field_set::format_4); fourth.content != third.content)
+        all[name + "_filled_4"] = fourth;
     }
   };
   if constexpr (detail::is_instance<T, std::variant>)

@@ -67,24 +67,24 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto present = servers.program(0);
     user.run();
     change_release(servers, user, 0, next);
-    CAF_CHECK(await_formats(user, {3, 3, 4}));
+    CAF_CHECK(await_formats(user, {4, 4, 5}));
     change_release(servers, user, 1, next);
-    CAF_CHECK(await_formats(user, {3, 4, 4}));
+    CAF_CHECK(await_formats(user, {4, 5, 5}));
     change_release(servers, user, 0, present);
-    CAF_CHECK(await_formats(user, {3, 3, 4}));
+    CAF_CHECK(await_formats(user, {4, 4, 5}));
     change_release(servers, user, 0, next);
     change_release(servers, user, 2, next);
-    CAF_CHECK(await_formats(user, {4, 4, 4}));
+    CAF_CHECK(await_formats(user, {5, 5, 5}));
 
     // The way back stays open after the last restart.
     CAF_CHECK(eventually([&] { return run_ctl(servers, {0}, {"health"}).says("[upgrade_not_finalized]"); }));
     change_release(servers, user, 1, present);
-    CAF_CHECK(await_formats(user, {3, 4, 4}));
+    CAF_CHECK(await_formats(user, {4, 5, 5}));
     CAF_CHECK(run_ctl(servers, {0}, {"upgrade", "finalize", "--yes"}).says("n2 still has an older release"));
     change_release(servers, user, 1, next);
-    CAF_CHECK(await_formats(user, {4, 4, 4}));
+    CAF_CHECK(await_formats(user, {5, 5, 5}));
     CAF_CHECK(run_ctl(servers, {0}, {"upgrade", "finalize", "--yes"}).end == ending{});
-    CAF_CHECK(eventually([&] { return contains(servers.output_of(1), "now uses format 4"); }));
+    CAF_CHECK(eventually([&] { return contains(servers.output_of(1), "now uses format 5"); }));
 
     // From now on the new entry can be written, and a downgrade is impossible.
     CAF_CHECK_EQUAL(user.change(1, prefer_zone("next")).reason, "");
@@ -96,7 +96,7 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto rejected = run_program(servers.scratch(), line);
     CAF_MESSAGE(rejected.output);
     CAF_CHECK(rejected.end == (ending{cannot_run, 0}));
-    CAF_CHECK(rejected.says("the log has format 4, but this release reads only formats 1 to 3"));
+    CAF_CHECK(rejected.says("the log has format 5, but this release reads only formats 1 to 4"));
     line.emplace_back("--check");
     CAF_CHECK(run_program(servers.scratch(), line).end == (ending{cannot_run, 0}));
     servers.start(2);

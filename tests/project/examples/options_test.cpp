@@ -590,7 +590,7 @@ CAF_TEST(a value of the configuration file is read as it is written or rejected)
     rejected({"--config", file.path()}, {":2: " + line.substr(0, line.find(' '))});
   }
   options_file file{"wal-adapter = sqlite # for a test\nzone = [a]1\ncluster-id = \"a #b\"\nheartbeat-interval = "
-                    "0100\nwal-writers = 010\n"};
+                    "0100ms\nwal-writers = 010\n"};
   auto read = accepted({"--config", file.path()}).raft;
   CAF_CHECK_EQUAL(read.zone, "[a]1");
   CAF_CHECK_EQUAL(read.cluster_id, "a #b");

@@ -362,7 +362,7 @@ CAF_TEST(an idempotency key belongs to the credential that has used it first) {
   const caller before_finalize{.name = "bob", .address = {}, .permission = access_level::write};
   machine x;
   auto lock_as = [&](const caller& sender, const std::string& key) {
-    auto work = kv::transaction{.idempotency_key = key}.put("locks/door", "locked");
+    auto work = kv::transaction{.idempotency_key = key}.put("a/door", "locked");
     return std::get<kv::transaction>(confined(sender, wire::command{work}).value());
   };
   CAF_CHECK_EQUAL(lock_as(before_finalize, "old").idempotency_key, "old");

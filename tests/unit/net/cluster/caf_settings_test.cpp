@@ -68,7 +68,9 @@ struct adjusted_config : caf::actor_system_config {
 std::string ask_as_client(const raft_cluster& nodes, const adjustment& adjust) {
   adjusted_config config{adjust};
   caf::actor_system system{config};
-  auto node = connect(system, nodes.client_address(1), timeout, {with_secret(), raft_cluster::cluster_id(), {}});
+  auto security = with_secret();
+  security.shared_secret = std::exchange(security.client_secret, {});
+  auto node = connect(system, nodes.client_address(1), timeout, {security, raft_cluster::cluster_id(), {}});
   if (!node)
     return node.error().message;
   auto response = call(*node, get_status{});

@@ -17,6 +17,7 @@ inline security_config with_secret(std::uint64_t = 0) {
   security_config x;
   x.mode = auth_mode::shared_secret;
   x.shared_secret = cluster_secret;
+  x.client_secret = std::string(32, 'c');
   return x;
 }
 

@@ -100,7 +100,8 @@ CAF_TEST(each kind of invalid head has its status) {
   CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n"), 0);
   CAF_CHECK_EQUAL(judge("GET / HTTP/2\r\nHost: x\r\n\r\n"), 505);
   CAF_CHECK_EQUAL(judge("BREW / HTTP/1.1\r\nHost: x\r\n\r\n"), 405);
-  CAF_CHECK_EQUAL(judge("GET http://x/ HTTP/1.1\r\nHost: x\r\n\r\n"), 400);
+  CAF_CHECK_EQUAL(judge("GET http://x/ HTTP/1.1\r\nHost: x\r\n\r\n"), 200);
+  CAF_CHECK_EQUAL(judge("GET ftp://x/ HTTP/1.1\r\nHost: x\r\n\r\n"), 400);
   CAF_CHECK_EQUAL(judge("GET /" + std::string(net::target_bytes_max, 'a') + " HTTP/1.1\r\nHost: x\r\n\r\n"), 414);
   CAF_CHECK_EQUAL(judge(std::string(net::head_bytes_max, 'a')), 431);
   CAF_CHECK_EQUAL(judge_headers("Host: y\r\n"), 400);

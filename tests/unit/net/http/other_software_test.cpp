@@ -30,9 +30,13 @@ CAF_TEST(the scheme of a token may have any case) {
   secure.settings.security.require_tls = true;
   web_node node{secure.settings};
   raw_http_client client{node.port, secure.dialing.get()};
+  auto status_with = [&](const std::string& scheme) {
+    client.send("GET /v1/settings HTTP/1.1\r\nHost: localhost\r\nAuthorization: " + scheme + token + "\r\n\r\n");
+    return client.response().status;
+  };
   for (const auto* scheme : {"Bearer ", "bearer ", "BEARER  "})
-    CAF_CHECK_EQUAL(client.ask("GET /v1/whoami", "Authorization: "s + scheme + token + "\r\n").status, 200);
-  CAF_CHECK_EQUAL(client.ask("GET /v1/settings", "Authorization: Bearer"s + token + "\r\n").status, 401);
+    CAF_CHECK_EQUAL(status_with(scheme), 200);
+  CAF_CHECK_EQUAL(status_with("Bearer"), 401);
 }
 
 CAF_TEST(an absolute target names the host) {
