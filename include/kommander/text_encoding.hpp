@@ -55,8 +55,8 @@ failure_or<done> check_json(std::string_view text);
 
 /// A time, split so that it has the range of seconds and the precision of nanoseconds.
 struct parsed_time {
-  std::chrono::sys_seconds seconds;
-  std::chrono::nanoseconds fraction;
+  std::chrono::sys_seconds seconds;  ///< Since 1970, rounded down.
+  std::chrono::nanoseconds fraction; ///< The rest, below one second.
 };
 
 /// Parses a date and a time with a zone, such as "2030-01-31T12:00:00.25Z", "2030-01-31 12:00 UTC" or
