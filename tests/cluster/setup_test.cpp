@@ -198,7 +198,7 @@ CAF_TEST(a node does not start if its configuration file is a directory) {
   app_config config;
   auto failed = config.parse({"--config-file=" + directory.path()});
   caf::actor_system system{config};
-  CAF_CHECK(failed || config.raft.config_error.find("is a directory") != std::string::npos);
+  CAF_CHECK(failed || config.raft.config_error.contains("cannot be read: Is a directory"));
 }
 
 CAF_TEST(a node does not start with a truncated configuration file) {
@@ -220,7 +220,7 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
   const std::vector<std::pair<std::string, std::string>> all{
     {"auth-mode=secret", "auth-mode is \"secret\", but must be disabled, shared-secret or mutual-tls"},
     {"heartbeat-interval=0", "heartbeat-interval is \"0\", but must be 1ms to 24h"},
-    {"heartbeat-interval=500us", "heartbeat-interval is \"500us\", but must be 1ms to 24h. Write it like 500ms"},
+    {"heartbeat-interval=500us", "heartbeat-interval is \"500us\", but must be 1ms to 24h. Write it with a unit"},
     {"port=70000", "port is \"70000\", but must be 0 to 65535"},
     {"node-id=-1", "node-id is \"-1\", but must be 0 to 4294967295"},
     {"enable-pre-vote=1", "enable-pre-vote is \"1\", but must be true or false"},

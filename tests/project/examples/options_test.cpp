@@ -662,7 +662,7 @@ CAF_TEST(one check lists each setting that is refused) {
                                         "auth-mode = shared-secret\r\nshared-secret = short\r\n";
   rejected({"--check", "--config", files / "node.conf", "--proposal-timeout=30", "--log-file=~/log"},
            {":1: data-dir is \"~/data\"", ":2: zone has ;", ":3: dead-member-eviction-grace is \"300\"", "with a unit",
-            "--proposal-timeout is \"30\"", "--log-file is \"~/log\"", "--shared-secret has only 5 bytes",
+            "--proposal-timeout is \"30\"", "--log-file is \"~/log\"", "shared-secret has only 5 bytes",
             "--client-secret-file is not set"});
 }
 

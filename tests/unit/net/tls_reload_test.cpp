@@ -117,7 +117,7 @@ CAF_TEST(a key with a password opens only with that password in PEM and in PKCS 
     CAF_CHECK(contains(rejection(), "dialing.key\" has a password: set private_key_password_file"));
     from_settings.private_key_password_file = directory / "password";
     write_text(directory / "password", "\n");
-    CAF_CHECK(contains(rejection(), "has no password in its first line"));
+    CAF_CHECK(contains(rejection(), "has nothing in its first line"));
     write_text(directory / "password", "another secret\n");
     CAF_CHECK(contains(rejection(), "cannot be decrypted with the given password"));
     write_text(directory / "password", "a secret\r\na further line\n");

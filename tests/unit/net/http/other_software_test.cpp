@@ -36,7 +36,7 @@ CAF_TEST(the scheme of a token may have any case) {
   };
   for (const auto* scheme : {"Bearer ", "bearer ", "BEARER  "})
     CAF_CHECK_EQUAL(status_with(scheme), 200);
-  CAF_CHECK_EQUAL(status_with("Bearer"), 401);
+  CAF_CHECK_EQUAL(status_with("Bearer"), 403); // without a token, the unlisted certificate counts
 }
 
 CAF_TEST(an absolute target names the host) {
