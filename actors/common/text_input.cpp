@@ -13,7 +13,6 @@
 
 #include "actors/common/strings.hpp"
 #include "kommander/config.hpp"
-#include "kommander/text_encoding.hpp"
 
 namespace kommander {
 

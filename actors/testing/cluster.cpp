@@ -240,6 +240,7 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<History> to, co
     result = system.spawn(recorder<full_state_machine, History>, std::move(to), inner.full);
   else
     result = system.spawn(recorder<state_machine, History>, std::move(to), inner.plain);
+  result.name = inner.name;
   result.version = inner.version;
   result.may_use_reserve = inner.may_use_reserve;
   result.store = inner.store;

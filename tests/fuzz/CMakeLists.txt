@@ -34,7 +34,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/http/api/json.cpp net/http/server/wire.cpp net/security/credentials.cpp net/security/certificate.cpp
                    net/security/openssl.cpp actors/common/audit.cpp
                    net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/text_encoding.cpp
-                   actors/common/config.cpp actors/common/config_text.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp
+                   actors/common/config.cpp actors/common/config_text.cpp actors/common/text_input.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp
                    actors/common/node_clock.cpp ${encoding}
                    LINK Boost::headers nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
@@ -42,7 +42,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/security/tls_context.cpp net/security/tls_layer.cpp net/security/tls_factory.cpp
                    net/security/secret_layer.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
                    net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/config_text.cpp actors/common/node_name_cache.cpp
-                   actors/common/text_encoding.cpp actors/common/log.cpp
+                   actors/common/text_encoding.cpp actors/common/text_input.cpp actors/common/log.cpp
                    tests/support/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)
 endif()

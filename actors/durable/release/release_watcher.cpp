@@ -131,7 +131,9 @@ private:
   /// `recover_offline` leaves the copy behind, which lacks its pause. Only the node's new cluster id reveals that.
   void identify_copy() {
     request_checked(*this, node_, get_status{{system_partition}}, [this](const failure_or<node_status>& found) {
-      is_own_copy_ = found && found->random_cluster_id == format_cluster_id(release_.saved.cluster);
+      is_own_copy_ =
+        found
+        && (found->random_cluster_id.empty() || found->random_cluster_id == format_cluster_id(release_.saved.cluster));
       on_overdue();
     });
   }
@@ -298,7 +300,7 @@ private:
   std::shared_ptr<const partition_map> map_ = std::make_shared<partition_map>();
   bool is_current_ = false; ///< True once `map_` has all changes from before the node's start.
   bool is_overdue_ = false, is_proposing_ = false, is_rejected_ = false;
-  bool is_own_copy_ = false; ///< True if `release_.saved` is known to be from the cluster that the node is in.
+  bool is_own_copy_ = false; ///< True once the status has shown no other cluster than that of `release_.saved`.
   bool has_declared_indexes_ = false;
   std::optional<std::uint64_t> accepted_version_, suspensions_version_;
   std::string logged_remedy_;
