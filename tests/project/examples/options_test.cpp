@@ -54,7 +54,7 @@ void check_names_in(const std::string& text, const std::vector<std::string>& arg
     if (!options.contains(name) && std::ranges::none_of(arguments, [&](const auto& x) { return x.starts_with(name); }))
       CAF_ERROR("\"" << text << "\" names " << name << ", which is not an option");
   for (const auto& name : matches(text, word))
-    if (name.starts_with("security.") || find_setting(name) != nullptr)
+    if ((name.starts_with("security.") && !name.ends_with(".md")) || find_setting(name) != nullptr)
       CAF_ERROR("\"" << text << "\" names the member " << name);
 }
 

@@ -229,7 +229,8 @@ CAF_TEST(a trace does not count against the output limit of a handler) {
         }
       },
       header);
-  CAF_CHECK_EQUAL(counts.at(0), counts.at(1));
+  // A timer without a trace stores an empty one before its id, so the traced run may fit a few more.
+  CAF_CHECK(counts.at(1) >= counts.at(0) && counts.at(1) < counts.at(0) + counts.at(0) / 100);
 }
 
 CAF_TEST(a trace does not leak within a batch and its id is in the history) {
