@@ -62,7 +62,9 @@ CAF_TEST(a field keeps its position and may be renamed) {
 CAF_TEST(a new node with a moved field stops before it applies an entry and leaves no trace) {
   recorded_cluster x;
   x.propose_with_retry(partition_id{1}, "ann pays bob");
-  auto joiner = x.add_node();
+  const std::size_t joiner = 3;
+  x.crash(joiner);
+  x.replace_disk(joiner);
   next_release("from, to");
   CAF_REQUIRE(x.start(joiner).ok());
   x.wait_until([&] { return cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(x.node(joiner))); },

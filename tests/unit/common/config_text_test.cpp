@@ -118,9 +118,9 @@ CAF_TEST(an error names the file and the line but not the value) {
 CAF_TEST(a file that is missing or too large is rejected) {
   file_fixture x;
   CAF_CHECK(read_config_file(x.path).error().message.ends_with("node.conf cannot be read: No such file or directory"));
-  CAF_CHECK(read_config_file(x.directory.path()).error().message.ends_with("is a directory: name a file"));
+  CAF_CHECK(read_config_file(x.directory.path()).error().message.ends_with("cannot be read: Is a directory"));
   CAF_CHECK(x.rejection(std::string(1 << 20, '#')) == "accepted");
-  CAF_CHECK(x.rejection(std::string((1 << 20) + 1, '#')).ends_with("is larger than 1MiB: name another file"));
+  CAF_CHECK(x.rejection(std::string((1 << 20) + 1, '#')).ends_with("is larger than 1MiB, which is the limit"));
 }
 
 CAF_TEST(a mistyped name gets the closest name or none) {

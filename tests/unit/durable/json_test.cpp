@@ -116,7 +116,7 @@ CAF_TEST(each type has the JSON of the page in both directions and fits its sche
   CAF_CHECK_EQUAL(difference<everything>(text), "");
   CAF_CHECK_EQUAL(difference<everything>("{}", durable::schema_use::request), "");
   CAF_CHECK(test::contains(difference<everything>("{}"), "lacks the field"));
-  CAF_CHECK(test::contains(difference<order>(R"({"id":true})", durable::schema_use::request), "integer"));
+  CAF_CHECK(test::contains(difference<order>(R"({"id":true})", durable::schema_use::request), "fits no alternative"));
 }
 
 CAF_TEST(missing fields and older data have the defaults of their struct) {
