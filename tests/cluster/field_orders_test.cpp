@@ -67,8 +67,7 @@ CAF_TEST(a new node with a moved field stops before it applies an entry and leav
   x.replace_disk(joiner);
   next_release("from, to");
   CAF_REQUIRE(x.start(joiner).ok());
-  x.wait_until([&] { return cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(x.node(joiner))); },
-               "the node stops");
+  x.wait_until([&] { return !x.is_up(joiner); }, "the node stops");
   CAF_CHECK(x.journal_of(joiner).of(partition_id{1}).empty());
   x.crash(joiner);
   next_release("to, from");
