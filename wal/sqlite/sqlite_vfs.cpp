@@ -172,14 +172,14 @@ bool fill_checksums(int file) {
   if (size < 512 || (size & (size - 1)) != 0)
     return true; // SQLite reports the damage
   std::vector<unsigned char> page(static_cast<std::size_t>(size));
-  auto* checksum = page.data() + size - page_checksum_bytes;
+  auto* trailer = page.data() + size - page_checksum_bytes;
   for (off_t offset = 0;; offset += size) {
     if (auto got = ::pread(file, page.data(), page.size(), offset); got != size)
       return got >= 0 && ::fdatasync(file) == 0;
-    if (!is_zero(checksum, page_checksum_bytes) || is_zero(page.data(), size))
+    if (!is_zero(trailer, page_checksum_bytes) || is_zero(page.data(), size))
       continue;
-    put_checksum(checksum, page.data(), size, offset);
-    if (::pwrite(file, checksum, page_checksum_bytes, offset + size - page_checksum_bytes) != page_checksum_bytes)
+    put_checksum(trailer, page.data(), size, offset);
+    if (::pwrite(file, trailer, page_checksum_bytes, offset + size - page_checksum_bytes) != page_checksum_bytes)
       return false;
   }
 }
