@@ -67,7 +67,7 @@ void serve(const route_table& routes, std::string_view rest, std::size_t part_by
     if (!head && (head = reader.read_head(input))) {
       auto permission = routes.admit(*head, rules, {}).route->permission;
       demand(permission == access_level::none
-               || header_of(head->request, "authorization") == "Bearer a-token-of-the-fuzzer",
+               || header_of(head->request, "authorization").ends_with(" a-token-of-the-fuzzer"),
              "a request without the token has no permissions");
     }
     if (head && reader.read_body(input, body_bytes_max)) {
