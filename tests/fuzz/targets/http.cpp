@@ -6,6 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <strings.h>
+
 #include "actors/common/log.hpp"
 #include "net/http/api/schemas.hpp"
 #include "net/http/server/route_table.hpp"
@@ -57,6 +59,12 @@ access_rules rules_with_token() {
   return {access_control::open(security, std::make_shared<audit_trail>()).value(), true, {"n1"}};
 }
 
+/// The scheme may have any case, and several spaces may follow it.
+bool has_token(const std::string& header) {
+  return ::strncasecmp(header.c_str(), "Bearer ", 7) == 0
+         && header.substr(std::min(header.find_first_not_of(' ', 7), header.size())) == "a-token-of-the-fuzzer";
+}
+
 void serve(const route_table& routes, std::string_view rest, std::size_t part_bytes) {
   static const auto rules = rules_with_token();
   request_reader reader;
@@ -66,8 +74,7 @@ void serve(const route_table& routes, std::string_view rest, std::size_t part_by
     input += rest.substr(0, part_bytes);
     if (!head && (head = reader.read_head(input))) {
       auto permission = routes.admit(*head, rules, {}).route->permission;
-      demand(permission == access_level::none
-               || header_of(head->request, "authorization").ends_with(" a-token-of-the-fuzzer"),
+      demand(permission == access_level::none || has_token(header_of(head->request, "authorization")),
              "a request without the token has no permissions");
     }
     if (head && reader.read_body(input, body_bytes_max)) {
