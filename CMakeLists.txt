@@ -5,7 +5,7 @@ endforeach()
 project(kommander VERSION 0.11.0 LANGUAGES CXX
         DESCRIPTION "A replicated, partitioned log for applications on the C++ Actor Framework")
 
-# See include/reference/installing.md.
+# See docs/reference/installing.md.
 option(KOMMANDER_HTTP "Build the HTTP port, which needs Boost" ON)
 option(KOMMANDER_SQLITE "Build the log on SQLite" ON)
 option(KOMMANDER_ROCKSDB "Build durable actors, the row store and the log on RocksDB" ON)

@@ -11,8 +11,8 @@ function read_settings(page,    line, cell) {
 
 FNR == 1 {
   if (FILENAME ~ /\/config\.hpp$/) {
-    read_settings("include/reference/settings.md")
-    read_settings("include/reference/advanced-settings.md")
+    read_settings("docs/reference/settings.md")
+    read_settings("docs/reference/advanced-settings.md")
   }
   print "/// @file" # the first comment describes the header
 }

@@ -17,6 +17,6 @@ block()
   ]] NO_CACHE OUTPUT_VARIABLE output)
   if(NOT has_current_library AND output MATCHES "too old")
     message(FATAL_ERROR "${CMAKE_CXX_COMPILER} uses an older libstdc++, but Kommander needs that of GCC 16. "
-                        "\"Toolchain\" in include/reference/installing.md shows how to select it.")
+                        "\"Toolchain\" in docs/reference/installing.md shows how to select it.")
   endif()
 endblock()

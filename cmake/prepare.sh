@@ -73,7 +73,7 @@ require_version() {
   [ "$(printf '%s\n' "$2" "$3" | sort -V | head -n 1)" != "$3" ] || return 0
   found="has version $2"
   [ -n "$2" ] || found="is not installed"
-  die "$1 $found, but Kommander needs $3 or newer. \"Toolchain\" in include/reference/installing.md shows how to install it."
+  die "$1 $found, but Kommander needs $3 or newer. \"Toolchain\" in docs/reference/installing.md shows how to install it."
 }
 
 # Debian's own GCC and CMake are too old, so `install_packages` cannot provide them.

@@ -1,4 +1,4 @@
-# Every directory here that has a CMakeLists.txt is a group of suites; see tests/writing.md.
+# Every directory here that has a CMakeLists.txt is a group of suites; see docs/internals/writing-tests.md.
 if(NOT CAF_test_FOUND)
   message(FATAL_ERROR "The tests need CAF's own test headers (caf/test/unit_test.hpp), which Debian's libcaf-dev has. "
                       "Install them, or configure with -DKOMMANDER_TESTS=OFF.")

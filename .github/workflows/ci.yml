@@ -128,7 +128,7 @@ jobs:
           apt-get -q update
           apt-get -q -y install --no-install-recommends ca-certificates git mkdocs mkdocs-material python3-markdown-it
       - uses: actions/checkout@v4
-      - run: mkdocs build --strict -f cmake/manual/mkdocs.yml
+      - run: mkdocs build --strict -f docs/site/mkdocs.yml
       - uses: actions/upload-artifact@v4
         with:
           name: manual

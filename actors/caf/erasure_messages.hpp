@@ -1,4 +1,4 @@
-/// What a replica asks of its store during an erasure (actors/node/erasure.md).
+/// What a replica asks of its store during an erasure (docs/internals/erasure.md).
 #pragma once
 
 #include <set>

@@ -218,9 +218,8 @@ failure failure_of(const caf::error& error) {
   if (error == caf::sec::request_timeout)
     return {status::proposal_timeout, "the node did not respond in time; the outcome is unknown"};
   if (error == caf::sec::unexpected_message)
-    return {
-      status::unauthorized,
-      "the node does not accept this request from another process: net/permissions.md lists the requests of clients"};
+    return {status::unauthorized, "the node does not accept this request from another process: "
+                                  "docs/operations/permissions.md lists the requests of clients"};
   if (!cafx::is_status_error(error))
     return {status::replication_failed, "the node is not running or its connection is closed, for example after a "
                                         "request that exceeded the limit of its client port"};

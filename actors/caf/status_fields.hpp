@@ -1,5 +1,5 @@
 /// One field list for each status type. It defines the type's CAF encoding, its JSON and its OpenAPI schema, and
-/// extends its encoding between nodes (actors/design/formats.md). Only the files that implement those include it.
+/// extends its encoding between nodes (docs/internals/formats.md). Only the files that implement those include it.
 #pragma once
 
 #include <cstdint>

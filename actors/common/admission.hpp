@@ -1,4 +1,4 @@
-/// Admission control for all clients of a node, at both ports (include/reference/overload.md). Free of CAF, clocks and I/O.
+/// Admission control for all clients of a node, at both ports (docs/reference/overload.md). Free of CAF, clocks and I/O.
 /// Thread-safe.
 ///
 /// Every resource is shared by the same rule. An eighth is reserved for administration. Of the rest, a consumer may

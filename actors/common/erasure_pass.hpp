@@ -1,4 +1,4 @@
-/// What nodes, replicas and stores agree on during an erasure (actors/node/erasure.md).
+/// What nodes, replicas and stores agree on during an erasure (docs/internals/erasure.md).
 #pragma once
 
 #include <chrono>

@@ -109,7 +109,7 @@ void check_store(const cluster_view& view, raft_id node, const node_status& stat
   auto text = status.store_failure.empty()
                 ? fmt::format("The store of {} is incomplete, and needs the other replicas for its rebuild.", name)
                 : sentence(fmt::format("The store of {} has failed: {}", name, status.store_failure));
-  out.add(store_failed, node, text, store_remedy(view, node) + "; see examples/server/handbook/failed-store.md.");
+  out.add(store_failed, node, text, store_remedy(view, node) + "; see docs/operations/failed-store.md.");
 }
 
 void check_disk_health(const std::string& name, raft_id node, const node_status& status, finding_list& out) {

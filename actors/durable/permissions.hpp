@@ -1,4 +1,4 @@
-/// What a credential may do with durable actors. Both ports use these checks; net/permissions.md has the rules.
+/// What a credential may do with durable actors. Both ports use these checks; docs/operations/permissions.md has the rules.
 #pragma once
 
 #include "actors/durable/admin/queries.hpp"

@@ -1,5 +1,5 @@
 /// Messages between clients, hosts and the store. All are serialized with `encode` and travel in a `worker_request` to
-/// `host_name`, a `query` or a log entry. README.md explains the protocol.
+/// `host_name`, a `query` or a log entry. docs/internals/durable-actors.md explains the protocol.
 #pragma once
 
 #include <chrono>
@@ -92,7 +92,7 @@ struct receipt_check {
 };
 KOMMANDER_FIELDS(receipt_check, sender, receiver, handled)
 
-// -- transactions (transaction/README.md) -----------------------------------------------------------------------------
+// -- transactions (docs/internals/durable-transactions.md) -----------------------------------------------------------------------------
 
 struct transaction_id {
   std::uint64_t started_at = 0; ///< Log clock reading at the first attempt. The lower one wins a conflict.
@@ -104,7 +104,7 @@ KOMMANDER_FIELDS(transaction_id, started_at, attempt)
 enum class transaction_origin : std::uint8_t { accepted_work, request, snapshot_read, backfill };
 KOMMANDER_OPEN_ENUM(transaction_origin)
 
-/// An actor takes or gives up a value of a unique key (index/unique-keys.md).
+/// An actor takes or gives up a value of a unique key (docs/internals/durable-unique-keys.md).
 struct claim_change {
   std::string name; ///< Of the claim row.
   bool is_release = false;

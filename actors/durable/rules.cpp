@@ -12,7 +12,7 @@ namespace kommander::durable {
 namespace {
 
 /// An administrator can propose anything, so a malformed entry is rejected instead of stopping the partition. That
-/// includes unknown fields, so a new field needs a new state machine version: see actors/design/formats.md.
+/// includes unknown fields, so a new field needs a new state machine version: see docs/internals/formats.md.
 template <class T>
 T decode_or_reject(const bytes& data, const char* what) {
   auto found = decode<T>(data);

@@ -1,4 +1,4 @@
-/// Creates a node's spans, and hands them to the application's sink (include/reference/durable-tracing.md).
+/// Creates a node's spans, and hands them to the application's sink (docs/reference/durable-tracing.md).
 #pragma once
 
 #include <atomic>

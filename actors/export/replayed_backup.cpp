@@ -174,7 +174,7 @@ void replayed_backup::import_file(replayed_partition& to, state_file& from) {
   }
 }
 
-/// A new processor does the same (rule 15 of ../durable/staging.md). Each message and receipt then has a row of its own.
+/// A new processor does the same (rule 15 of docs/internals/durable-staging.md). Each message and receipt then has a row of its own.
 void replayed_backup::spill_staging_rows(replayed_partition& to) {
   std::vector<shared_row_id> staged;
   read(to.keys.last, [&](const key_rows& rows) { staged = staging_rows_in(rows, to.keys); });
@@ -182,7 +182,7 @@ void replayed_backup::spill_staging_rows(replayed_partition& to) {
     apply(to, {.spills = {spill{id}}});
 }
 
-/// A cut has a decision from its coordinator's commit until after that of each participant (../durable/transaction/README.md).
+/// A cut has a decision from its coordinator's commit until after that of each participant (docs/internals/durable-transactions.md).
 void replayed_backup::commit_intents(replayed_partition& to) {
   for (std::optional cursor{row_storage::deadline_cursor{transaction_index_key()}}; cursor;) {
     row_storage::deadline_page page;

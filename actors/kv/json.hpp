@@ -1,4 +1,4 @@
-/// The store's values as JSON. include/reference/kv-http.md describes the formats.
+/// The store's values as JSON. docs/reference/kv-http.md describes the formats.
 #pragma once
 
 #include "kommander/kv.hpp"

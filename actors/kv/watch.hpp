@@ -1,4 +1,4 @@
-/// Watches on a store; see include/reference/kv.md.
+/// Watches on a store; see docs/reference/kv.md.
 #pragma once
 
 #include <mutex>

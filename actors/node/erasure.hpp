@@ -1,4 +1,4 @@
-/// Serves `erase_deleted`: one node polls all members through two phases. erasure.md has the design.
+/// Serves `erase_deleted`: one node polls all members through two phases. docs/internals/erasure.md has the design.
 #pragma once
 
 #include <list>

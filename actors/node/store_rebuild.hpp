@@ -1,4 +1,4 @@
-/// Decides when a failed store is set aside and when its rebuild is complete (actors/store/README.md).
+/// Decides when a failed store is set aside and when its rebuild is complete (docs/internals/store.md).
 #pragma once
 
 #include "actors/node/hosted_replicas.hpp"

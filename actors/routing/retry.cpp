@@ -1,4 +1,4 @@
-// Decides whether a request is retried. README.md lists the senders that act on these decisions.
+// Decides whether a request is retried. docs/internals/routing.md lists the senders that act on these decisions.
 #include "kommander/retry.hpp"
 
 #include "kommander/detail/overload_gate.hpp"

@@ -249,7 +249,7 @@ struct status_report {
   friend bool operator==(const status_report&, const status_report&) = default;
 };
 
-/// Starts or polls one phase of an erasure on the receiving node (actors/node/erasure.md). Since format 2. The response
+/// Starts or polls one phase of an erasure on the receiving node (docs/internals/erasure.md). Since format 2. The response
 /// is `pending`, with the blocker, until the phase is complete.
 struct erasure_request {
   std::uint64_t id = 0;                      ///< Random.

@@ -59,7 +59,7 @@ failure_or<done> check_log_and_store(const options& opts, const service_machine&
   if (needs_store && !std::filesystem::is_directory(files.store(), ignored))
     return files.unusable("it has a log, but no directory '" + files.store()
                           + "'. Put the store back. If it is lost and other members have the data, create it empty: "
-                            "the node then rebuilds it; see examples/server/handbook/failed-store.md");
+                            "the node then rebuilds it; see docs/operations/failed-store.md");
   return done{};
 }
 

@@ -1,4 +1,4 @@
-/// Checks and prepares the data directory at startup. See examples/server/handbook/data-directory.md.
+/// Checks and prepares the data directory at startup. See docs/operations/data-directory.md.
 #pragma once
 
 #include "actors/service/options.hpp"

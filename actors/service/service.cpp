@@ -1,4 +1,4 @@
-// Runs a program as a service. include/reference/service.md lists the signals and the exit statuses.
+// Runs a program as a service. docs/reference/service.md lists the signals and the exit statuses.
 #include "kommander/service.hpp"
 
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 ///
 /// RocksDB's WAL is off, because the Raft log has the entries. A write changes only memory, and a sync flushes it to a
 /// table file, so a crash leaves some prefix of the writes. A full disk rejects writes but still serves reads. Any
-/// other error stops both (README.md).
+/// other error stops both (docs/internals/store.md).
 #pragma once
 
 #include <rocksdb/db.h>

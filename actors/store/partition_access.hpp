@@ -43,7 +43,7 @@ public:
 
   /// Does the same without reading the row that it replaces. `before` is unset if there is none.
   /// If it is wrong, so are the sizes and indexes of the partition, and its next export fails the store.
-  /// The rows stay correct, so an operator can request a recount (README.md).
+  /// The rows stay correct, so an operator can request a recount (docs/internals/store.md).
   virtual void put_blind(row next, std::uint8_t queue, std::optional<replaced_row> before) = 0;
 
   /// Removes a shared row without reading it. A wrong statement has the same consequences.

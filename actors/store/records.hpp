@@ -1,4 +1,4 @@
-/// The store's keys and records, and their export format. README.md documents the bytes.
+/// The store's keys and records, and their export format. docs/internals/store.md documents the bytes.
 #pragma once
 
 #include <optional>

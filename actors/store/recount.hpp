@@ -1,4 +1,4 @@
-/// Recomputes what a partition derives from its rows, when an operator asks for it (README.md).
+/// Recomputes what a partition derives from its rows, when an operator asks for it (docs/internals/store.md).
 #pragma once
 
 #include <set>

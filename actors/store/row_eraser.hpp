@@ -1,4 +1,4 @@
-/// Finds the rows of a partition that may hold deleted data, for one pass of an erasure (actors/node/erasure.md).
+/// Finds the rows of a partition that may hold deleted data, for one pass of an erasure (docs/internals/erasure.md).
 #pragma once
 
 #include <deque>

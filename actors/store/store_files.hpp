@@ -1,4 +1,4 @@
-/// The file system beneath a store's database. It exposes calls that hang, and retries reads that fail (README.md).
+/// The file system beneath a store's database. It exposes calls that hang, and retries reads that fail (docs/internals/store.md).
 #pragma once
 
 #include <rocksdb/env.h>

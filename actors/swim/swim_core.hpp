@@ -1,5 +1,5 @@
 /// Failure detector and gossip of one node: SWIM (Das, Gupta and Motivala, 2002) with the extensions of Lifeguard
-/// (Dadgar, Phillips and Currey, 2017). Pure. See actors/swim/README.md.
+/// (Dadgar, Phillips and Currey, 2017). Pure. See docs/internals/swim.md.
 ///
 /// swim_core.cpp handles inputs, member state and gossip; swim_core_probes.cpp handles probes.
 #pragma once

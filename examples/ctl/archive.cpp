@@ -1,4 +1,4 @@
-// `backup follow`: keeps an archive restorable up to the last second. See examples/server/handbook/backup.md.
+// `backup follow`: keeps an archive restorable up to the last second. See docs/operations/backup.md.
 //
 // The newest backup of the archive grows with the cluster's logs. When it is old, large, or has missed entries, a new one
 // begins beside it. A restore therefore never mixes the files of two backups.

@@ -1,4 +1,4 @@
-// Taking, checking and restoring backups. See examples/server/handbook/backup.md.
+// Taking, checking and restoring backups. See docs/operations/backup.md.
 #include "backup_copier.hpp"
 #include "backup_input.hpp"
 #include "commands.hpp"

@@ -1,4 +1,4 @@
-// Compares the replicas of each partition, and then the indexes of durable actors. See examples/server/handbook/replicas-differ.md.
+// Compares the replicas of each partition, and then the indexes of durable actors. See docs/operations/replicas-differ.md.
 #include "commands.hpp"
 #include "comparison.hpp"
 #include "http_client.hpp"

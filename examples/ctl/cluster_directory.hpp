@@ -1,4 +1,4 @@
-/// The directory that `init` writes and the operator keeps; see examples/server/handbook/certificates.md for its files.
+/// The directory that `init` writes and the operator keeps; see docs/operations/certificates.md for its files.
 /// All functions throw `command_exit` on failure.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Resolves nodes and credentials from options, the environment and the configuration file. See README.md.
+// Resolves nodes and credentials from options, the environment and the configuration file. See docs/operations/kommanderctl.md.
 #include "certificate_authority.hpp"
 #include "command_line.hpp"
 #include "output.hpp"

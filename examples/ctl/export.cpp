@@ -1,4 +1,4 @@
-// `backup export`: writes the tables of `export_actors` to SQLite or as JSON lines. See export.md.
+// `backup export`: writes the tables of `export_actors` to SQLite or as JSON lines. See docs/operations/kommanderctl-export.md.
 #include "backup_input.hpp"
 #include "commands.hpp"
 #include "interruption.hpp"

@@ -1,4 +1,4 @@
-/// kommanderctl: inspects and administers a cluster from the terminal. README.md explains the commands.
+/// kommanderctl: inspects and administers a cluster from the terminal. docs/operations/kommanderctl.md explains the commands.
 #include "options.hpp"
 #include "output.hpp"
 

@@ -1,5 +1,5 @@
 // Offline commands for the log of a stopped node: inspect it, copy it, or recover a cluster that has permanently lost
-// its majority. See examples/server/handbook/lost-majority.md.
+// its majority. See docs/operations/lost-majority.md.
 #include "commands.hpp"
 #include "output.hpp"
 #include "ownership_guard.hpp"

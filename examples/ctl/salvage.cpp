@@ -1,5 +1,5 @@
 // `backup salvage`: a backup from the surviving replicas of a cluster that has lost majorities.
-// See examples/server/handbook/disaster-recovery.md.
+// See docs/operations/disaster-recovery.md.
 #include "backup_copier.hpp"
 #include "commands.hpp"
 

@@ -1,4 +1,4 @@
-/// Key-value store access for the commands of kommanderctl (store.md).
+/// Key-value store access for the commands of kommanderctl (docs/operations/kommanderctl-store.md).
 #pragma once
 
 #include "options.hpp"

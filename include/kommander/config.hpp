@@ -22,7 +22,7 @@ enum class auth_mode : std::uint8_t {
   mutual_tls,    ///< Both sides present a certificate that contains their node id.
 };
 
-/// What a credential may do. Each level includes the ones before it. See net/permissions.md.
+/// What a credential may do. Each level includes the ones before it. See docs/operations/permissions.md.
 enum class access_level : std::uint8_t {
   none,       ///< Probes and the console's static files.
   monitor,    ///< Status, metrics, findings and events.
@@ -34,7 +34,7 @@ enum class access_level : std::uint8_t {
 /// Returns the level's name as spelled in the credentials file.
 std::string_view to_string(access_level x) noexcept;
 
-/// Security settings for a node's ports. net/security.md explains what each mode guarantees and how to set it up.
+/// Security settings for a node's ports. docs/operations/security.md explains what each mode guarantees and how to set it up.
 struct security_config {
   auth_mode mode = auth_mode::disabled;
   bool allow_unauthenticated_cluster = false;
@@ -154,7 +154,7 @@ struct node_limits {
   std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
 };
 
-/// All settings of a node, documented in include/reference/settings.md and advanced-settings.md. Those pages, the
+/// All settings of a node, documented in docs/reference/settings.md and docs/reference/advanced-settings.md. Those pages, the
 /// limits in `validate` and the options all come from the table in actors/common/config.cpp.
 struct raft_config : protocol_settings,
                      partition_settings,
@@ -306,7 +306,7 @@ const setting_info* find_setting(std::string_view option);
 /// Derives the default node number from a name: 32 bits of its xxHash64, never 0.
 raft_id derive_node_id(const std::string& node_name);
 
-// -- configuration files and units: include/reference/settings.md ------------------------------------------
+// -- configuration files and units: docs/reference/settings.md ------------------------------------------
 
 /// Parses a duration like "250ms", "1.5s", "2min", "2m", "1h" or "7d". Only 0 needs no unit. Accepts whole
 /// milliseconds from 0 to 100 years. The error quotes the input and gives examples.

@@ -1,7 +1,7 @@
 /// Node status and cluster diagnosis: what is wrong, how to fix it, and whether a node can safely stop. Free of CAF.
 ///
 /// The console, kommanderctl, the probes, the metrics and the log all present this same diagnosis.
-/// include/reference/findings.md explains each finding code.
+/// docs/reference/findings.md explains each finding code.
 #pragma once
 
 #include <chrono>

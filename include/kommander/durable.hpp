@@ -1,4 +1,4 @@
-/// Durable actors: named objects that cannot lose their state (include/reference/durable-actors.md).
+/// Durable actors: named objects that cannot lose their state (docs/reference/durable-actors.md).
 ///
 ///   struct deposit { std::int64_t cents = 0; };
 ///   KOMMANDER_FIELDS(deposit, cents)
@@ -57,7 +57,7 @@
   }
 
 /// Declares a secondary index over fields of a durable actor, as an `actor_index` with this name
-/// (include/reference/durable-indexes.md). Place it after `KOMMANDER_DURABLE`:
+/// (docs/reference/durable-indexes.md). Place it after `KOMMANDER_DURABLE`:
 ///
 ///   KOMMANDER_INDEX(article, by_tag, tags, created)
 ///
@@ -66,7 +66,7 @@
 #define KOMMANDER_INDEX(type, name, ...) KOMMANDER_DECLARE_INDEX(false, type, name, __VA_ARGS__)
 
 /// Declares an index in which no two actors may have the same values, as a `unique_key` with this name
-/// (include/reference/durable-unique-keys.md):
+/// (docs/reference/durable-unique-keys.md):
 ///
 ///   KOMMANDER_UNIQUE(user, by_email, email)
 ///
@@ -139,7 +139,7 @@ struct ref {
   }
 };
 
-/// How an ask or an effect has ended: with a value, with a rejection, or unknown (include/reference/durable-workflows.md).
+/// How an ask or an effect has ended: with a value, with a rejection, or unknown (docs/reference/durable-workflows.md).
 /// A message from `context::send` has an outcome only if it is rejected. `Value` is the return type of the receiver's
 /// handler or of the effect's function. Omit it if there is none, or if the actor does not need it.
 ///
@@ -216,7 +216,7 @@ private:
   std::optional<std::conditional_t<std::is_void_v<Value>, std::monostate, Value>> value_;
 };
 
-/// The response to a request that a later handler delivers (include/reference/durable-workflows.md). A handler gets one from
+/// The response to a request that a later handler delivers (docs/reference/durable-workflows.md). A handler gets one from
 /// `context::make_promise`, keeps a copy in the actor's state, and returns it. Its caller, and every retry with the
 /// same idempotency key, then gets the result, even after `destroy`.
 ///
@@ -357,7 +357,7 @@ public:
     ask<T>(to.name, message);
   }
 
-  /// Enlists a message in a transaction with this handler (include/reference/durable-transactions.md). After this handler
+  /// Enlists a message in a transaction with this handler (docs/reference/durable-transactions.md). After this handler
   /// has returned, the receiver's runs, and both commit or neither does. If it throws, this handler fails with its error.
   /// Its result is discarded, and a `const` one is a condition. Throws within an enlisted handler, for this actor itself,
   /// and beyond `transaction_actors_max` or `transaction_bytes_max`.
@@ -547,7 +547,7 @@ public:
 
 // -- JSON -------------------------------------------------------------------------------------------------------------
 
-/// Converts any encodable value to JSON, as the HTTP port does (include/reference/encoding.md). Throws like `encode`.
+/// Converts any encodable value to JSON, as the HTTP port does (docs/reference/encoding.md). Throws like `encode`.
 template <class T>
 [[nodiscard]] KOMMANDER_NEEDS_ROCKSDB std::string encode_json(const T& value) {
   return detail::value_or_throw(detail::encode_json(detail::shape_of<T>, encode(value)));
@@ -726,7 +726,7 @@ struct actor_page {
 };
 
 /// Returns an actor's latest acknowledged state, pending work, history and table rows, without running a handler
-/// (include/reference/durable-operations.md). Fails with `not_found` if it has no state, suspension, pending work or dead
+/// (docs/reference/durable-operations.md). Fails with `not_found` if it has no state, suspension, pending work or dead
 /// letter, and with `invalid_argument` for an unknown type or section.
 struct show_actor {
   durable_id actor;         ///< Type and name of the actor.
@@ -891,14 +891,14 @@ enum class repair_kind : std::uint8_t {
   /// Discards pending effects. They start no further attempt, and end as unknown if the actor awaits their outcome.
   purge_effects,
   purge_timers, ///< Cancels timers.
-  /// Ends the pause after a restore (examples/server/handbook/backup.md), and does nothing otherwise. It ignores `actor`.
+  /// Ends the pause after a restore (docs/operations/backup.md), and does nothing otherwise. It ignores `actor`.
   resume_cluster,
 };
 
 /// Returns the enumerator's name, or "invalid" for an unknown number.
 std::string_view to_string(repair_kind x) noexcept;
 
-/// An audited repair (include/reference/durable-supervision.md). It fences any running handler of the actor: that run commits
+/// An audited repair (docs/reference/durable-supervision.md). It fences any running handler of the actor: that run commits
 /// nothing, and its message is handled again afterwards. Only `resume` ends a suspension.
 struct repair_actor {
   durable_id actor;                        ///< For `suspend` and `resume`, an empty name selects the whole type.
@@ -1007,7 +1007,7 @@ repair_result response_to(const repair_actor&);
 actor_summaries response_to(const show_states&);
 index_check response_to(const check_indexes&);
 
-/// A local actor that queries all partition leaders (include/reference/durable-operations.md). It reports failures as
+/// A local actor that queries all partition leaders (docs/reference/durable-operations.md). It reports failures as
 /// CAF errors, and terminates when its last handle is dropped.
 ///
 ///   auto accounts = kommander::call(bank->inspector(), kommander::list_actors{"account"});
@@ -1026,7 +1026,7 @@ enum class span_kind : std::uint8_t {
   effect,  ///< One attempt of an effect.
 };
 
-/// One handler run until its commit, or one attempt of an effect (include/reference/durable-tracing.md). It has no
+/// One handler run until its commit, or one attempt of an effect (docs/reference/durable-tracing.md). It has no
 /// payloads and no error messages.
 struct trace_span {
   std::string trace_id = {};           ///< 32 hex digits.
@@ -1074,7 +1074,7 @@ struct durable_options {
   std::size_t suspension_threshold = 3;
   /// Name of this release in the status. Default: `service_definition::version`, or else a hash of the schema.
   std::string release = {};
-  /// If the cluster's schema has this version, replaces it unchecked (include/reference/durable-releases.md).
+  /// If the cluster's schema has this version, replaces it unchecked (docs/reference/durable-releases.md).
   std::uint64_t replace_schema = 0;
   /// Actor types ("coupon"), messages ("account.close"), indexes ("account.by_owner") and effects ("mail") that this
   /// release drops on purpose.
@@ -1089,14 +1089,14 @@ struct durable_options {
   std::vector<detail::index_offer> index_offers = {}; ///< Indexes open to clients. Set through `offer` or `offer_http`.
 
   /// Records the last `entries` inputs of each actor of `T` with their time, sender, content and outcome
-  /// (include/reference/durable-operations.md). 0 to 1,000, or `spawn_durable` fails. By default, a type keeps no history.
+  /// (docs/reference/durable-operations.md). 0 to 1,000, or `spawn_durable` fails. By default, a type keeps no history.
   template <class T>
   durable_options& keep_history(std::size_t entries = 32) {
     history_sizes[detail::name_of<T>()] = entries;
     return *this;
   }
 
-  /// Registers the handler of an effect (include/reference/durable-effects.md): a thread-safe function, which may block, or a
+  /// Registers the handler of an effect (docs/reference/durable-effects.md): a thread-safe function, which may block, or a
   /// typed CAF actor. Either takes `(const Effect&, const effect_info&)`, and its result reaches the emitter as an `outcome_of`.
   /// A `rejection` (from an actor: the error `status::rejected`) asserts that no attempt with this id has succeeded, and
   /// ends the effect. Any other exception or error is retried as `policy` says.
@@ -1149,7 +1149,7 @@ struct durable_options {
 /// A typed CAF handle that accepts each message of `T` and responds with the handler's result. Use it with `request`,
 /// `send`, `ask` or `call`. Each sender's messages are handled in order. After an error, `outcome` tells whether the
 /// message took effect; a failed one-way `send` is only logged. The handle is process-local and terminates with its
-/// last reference or its node; later requests fail with `stopping`. See include/reference/durable-actors.md.
+/// last reference or its node; later requests fail with `stopping`. See docs/reference/durable-actors.md.
 template <class T>
 using durable_handle = typename detail::handle_of<T>::type;
 
@@ -1181,11 +1181,11 @@ public:
   /// request. It is clamped to between 0, which does not wait, and 24 h. The default is the request timeout.
   [[nodiscard]] durable_client with_wait(std::chrono::milliseconds limit) const;
 
-  /// Returns a copy whose handles add their requests to a trace (include/reference/durable-tracing.md). `traceparent` is
+  /// Returns a copy whose handles add their requests to a trace (docs/reference/durable-tracing.md). `traceparent` is
   /// the value of that W3C header. If it is empty or malformed, the requests are not traced.
   [[nodiscard]] durable_client with_trace(std::string_view traceparent) const;
 
-  /// Passes the current result of `read` to `listener`, and then each changed one (include/reference/durable-workflows.md). A
+  /// Passes the current result of `read` to `listener`, and then each changed one (docs/reference/durable-workflows.md). A
   /// watch may skip or repeat results, never goes backwards, and outlasts outages. An error ends it. Does not block.
   ///
   /// The listener takes a `failure_or<Result>`, runs on a shared actor thread and must not block. If it also takes a
@@ -1204,7 +1204,7 @@ public:
     return {};
   }
 
-  /// Returns the query for one page of the names that match a condition (include/reference/durable-indexes.md):
+  /// Returns the query for one page of the names that match a condition (docs/reference/durable-indexes.md):
   /// `blog.find(by_tag("dragons"), {.limit = 20}).get()`. It sees all writes that were acknowledged before it began, and
   /// fails rather than leave out a partition. While the index is being built, it fails with `no_worker`.
   template <class T, class Key>
@@ -1401,7 +1401,7 @@ KOMMANDER_NEEDS_ROCKSDB durable_result<durable_node> spawn_durable(caf::actor_sy
   return detail::spawn_durable(system, std::move(config), detail::describe_all<Types...>(), std::move(options));
 }
 
-/// Checks a release against a schema file, as a cluster would at its start (include/reference/durable-releases.md). Pass the
+/// Checks a release against a schema file, as a cluster would at its start (docs/reference/durable-releases.md). Pass the
 /// types and options of `spawn_durable`. Fails with `schema_conflict`, naming the field, both types and the remedy.
 template <class... Types>
 [[nodiscard]] KOMMANDER_NEEDS_ROCKSDB failure_or<schema_report> check_schema(const std::string& path,
@@ -1411,7 +1411,7 @@ template <class... Types>
 }
 
 /// Like `check_schema`, for the structs that a state machine or client passes to `encode`, and all types within them
-/// (include/reference/encoding.md). Fails with `schema_conflict` if this release would misread the bytes of an earlier one.
+/// (docs/reference/encoding.md). Fails with `schema_conflict` if this release would misread the bytes of an earlier one.
 template <detail::has_fields... Structs>
 [[nodiscard]] failure_or<schema_report> check_value_schema(const std::string& path,
                                                            schema_file mode = schema_file::check) {
@@ -1420,7 +1420,7 @@ template <detail::has_fields... Structs>
     {detail::shape::part{kommander_type_name(detail::fields_of<Structs>{}), detail::shape_of<Structs>}...}, path, mode);
 }
 
-/// Makes a crash in a handler or effect suspend its actor at the next start (include/reference/durable-supervision.md).
+/// Makes a crash in a handler or effect suspend its actor at the next start (docs/reference/durable-supervision.md).
 /// Installs process-wide handlers for SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP and SIGABRT, which record the actor and
 /// then pass the signal to the previous handler. `service::start_durable` calls it; further calls do nothing.
 KOMMANDER_NEEDS_ROCKSDB void install_crash_handler();

@@ -1,5 +1,5 @@
 /// Serializes application types for payloads, responses and stored data, independent of compiler, CPU and CAF version.
-/// include/reference/encoding.md lists the supported types, the format and the evolution rules. Free of CAF.
+/// docs/reference/encoding.md lists the supported types, the format and the evolution rules. Free of CAF.
 ///
 ///   struct transfer { std::string to; std::int64_t cents = 0; };
 ///   KOMMANDER_FIELDS(transfer, to, cents)

@@ -53,7 +53,7 @@ struct entry {
   entry_origin origin = {};         ///< The proposal's session and sequence number, if any.
   std::uint32_t key_hash = any_key; ///< Hash of the proposal's key, up to `key_hash_max`, or `any_key` if none.
   /// The partition's monotonic clock, for leases and other durations. It never goes back and never runs faster than
-  /// real time. Readings from different partitions are not comparable. See include/reference/time.md.
+  /// real time. Readings from different partitions are not comparable. See docs/reference/time.md.
   time_span steady_time = {};
 
   friend bool operator==(const entry&, const entry&) = default;

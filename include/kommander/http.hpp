@@ -1,4 +1,4 @@
-/// Application routes for a node's HTTP port (include/reference/http.md), passed in `raft_parts::http_routes`. The
+/// Application routes for a node's HTTP port (docs/reference/http.md), passed in `raft_parts::http_routes`. The
 /// server checks permissions, origins and sizes before a handler runs, and lists the routes in `/openapi.json`.
 #pragma once
 

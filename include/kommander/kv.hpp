@@ -1,5 +1,5 @@
 /// A replicated key-value store with transactions, leases and watches: `spawn_node` serves it, and `store` is its
-/// client. include/reference/kv.md explains its ordering and atomicity guarantees. Link `kommander::kv`.
+/// client. docs/reference/kv.md explains its ordering and atomicity guarantees. Link `kommander::kv`.
 #pragma once
 
 #include <chrono>
@@ -277,7 +277,7 @@ public:
   store(caf::actor_system& system, client_actor client, std::chrono::milliseconds timeout = std::chrono::seconds{10});
 
   /// Returns a copy restricted to the key prefixes of `sender`; other keys fail with `unauthorized`. It does not check
-  /// the access level, and replaces any earlier restriction. See include/reference/kv.md.
+  /// the access level, and replaces any earlier restriction. See docs/reference/kv.md.
   [[nodiscard]] store limited_to(const caller& sender) const;
 
   /// Commits a transaction. If an expectation does not hold, it is rejected as `missing` or `changed`.
@@ -324,7 +324,7 @@ private:
   std::shared_ptr<const caller> sender_; ///< Null allows all keys.
 };
 
-// -- JSON, in the formats of include/reference/kv-http.md -------------------------------------------------------------
+// -- JSON, in the formats of docs/reference/kv-http.md -------------------------------------------------------------
 
 /// Maximum size of a transaction in JSON. Escapes and base64 make it longer than its keys and values.
 inline constexpr std::size_t json_bytes_max = 2 * transaction_bytes_max + (256 << 10);

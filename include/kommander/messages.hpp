@@ -106,7 +106,7 @@ struct reseed {
 };
 
 /// Removes all data that was deleted or overwritten before this request from the files of every member's log and
-/// `row_store`. Any node accepts it. include/reference/erasure.md lists its costs, and what remains.
+/// `row_store`. Any node accepts it. docs/reference/erasure.md lists its costs, and what remains.
 ///
 /// Returns `success` only when every member has finished, and no stored result or stuck message may hold the data.
 /// Otherwise the reason lists these, or names the node and the blocker, with `proposal_timeout` if the erasure was still
@@ -430,7 +430,7 @@ time_point steady_now(const hybrid_clock& clock);
 } // namespace detail
 
 /// The hybrid logical clock that issues a node's tickets. Thread-safe, and valid as long as the actor system exists. It
-/// does no I/O and sends no message. See include/reference/time.md.
+/// does no I/O and sends no message. See docs/reference/time.md.
 class hybrid_clock {
 public:
   hybrid_clock() = default; ///< A null clock: `now` returns 0 and `advance` fails.
@@ -481,7 +481,7 @@ struct get_metrics {};
 
 /// Response to `get_metrics`.
 struct node_metrics {
-  std::string text; ///< In the Prometheus text format; see include/reference/metrics.md.
+  std::string text; ///< In the Prometheus text format; see docs/reference/metrics.md.
 };
 
 // -- events -------------------------------------------------------------------------------------------------------

@@ -97,7 +97,7 @@ public:
 /// and every attempt returns the original position and result. Each new proposal needs a higher `sequence`. The last 64
 /// responses are cached; older retries fail with `session_expired`. A different proposal under a used number fails with
 /// `key_conflict`. Start `sequence` at the current time in microseconds since 1970. A wrong clock or a small number
-/// only causes `session_expired`, with a usable number in `first_sequence`. See include/reference/sessions.md.
+/// only causes `session_expired`, with a usable number in `first_sequence`. See docs/reference/sessions.md.
 ///
 /// Sessions move with their keys, so each pair of `client` and `sequence` must be unique across the cluster. Use a
 /// different `client` per partition, and keep counting after a split or merge.
@@ -123,7 +123,7 @@ struct propose {
   /// others may overtake it. Fails with `invalid_argument` if it is more than `not_before_wait_max` ahead.
   hlc_timestamp not_before = {};
   /// Number of the credential that may decide a manual proposal; the client and HTTP ports overwrite it. With 0, only
-  /// administrators and the node processes may decide. See include/reference/sessions.md.
+  /// administrators and the node processes may decide. See docs/reference/sessions.md.
   std::uint64_t owner = 0;
 };
 

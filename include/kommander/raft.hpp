@@ -187,7 +187,7 @@ public:
     : function{std::move(check)},
       is_exclusive{exclusive} {}
 
-  /// True if the node is a service with a private log (net/permissions.md). The check then covers every credential and
+  /// True if the node is a service with a private log (docs/operations/permissions.md). The check then covers every credential and
   /// should accept only the service's own requests. Everything else requires `administer`, including manual proposals,
   /// partition 0 and the log's HTTP routes. Worker requests arrive with just `read`, so check `sender.permission`.
   bool is_exclusive = false;
@@ -218,13 +218,13 @@ struct raft_parts {
   discovery_ptr discovery = {};
   std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
   std::vector<http_route> http_routes = {};   ///< Application routes. Ignored unless `http_port` is set.
-  /// Optional source of application metrics and problems (include/reference/metrics.md). The node calls it on a
+  /// Optional source of application metrics and problems (docs/reference/metrics.md). The node calls it on a
   /// dedicated thread every 5 s and for status, metrics and diagnosis requests, and releases it on stopping. Throwing,
   /// or taking more than 1 s, raises a finding.
   std::function<application_report()> report = {};
   key_confinement confine = {};   ///< Without it, prefix-limited credentials cannot read or write on the client port.
   worker_audit audit_worker = {}; ///< Without it, worker requests are not audited.
-  /// The clocks that drive the log clock (include/reference/time.md). Defaults to those of the operating system. The test
+  /// The clocks that drive the log clock (docs/reference/time.md). Defaults to those of the operating system. The test
   /// kit simulates them.
   clock_source clocks = {};
   /// Further functions like `report`, such as that of durable actors. Each has its own thread, so one that blocks hides
@@ -259,7 +259,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, raft_config config,
 
 // -- clients ------------------------------------------------------------------------------------------------------
 
-/// Abuse limits of a client port. Connections and memory are limited per node (include/reference/overload.md).
+/// Abuse limits of a client port. Connections and memory are limited per node (docs/reference/overload.md).
 struct client_port_limits {
   std::size_t request_bytes_max = std::size_t{6} << 20; ///< Maximum request size. Larger ones close the connection.
   std::chrono::milliseconds handshake_timeout{3000};    ///< Time allowed for authentication.
@@ -280,7 +280,7 @@ struct client_security {
 };
 
 /// Opens a port for `kommander::connect` at `where` and returns the bound address; port 0 picks a free one. Clients can
-/// reach only `node`, and requests that their credential does not allow fail with `unauthorized` (net/permissions.md).
+/// reach only `node`, and requests that their credential does not allow fail with `unauthorized` (docs/operations/permissions.md).
 /// The port and its connections close when `node` terminates.
 ///
 /// Fails if the port is in use, the address is not local, or the middleman is not loaded. Thread-safe, and blocks only

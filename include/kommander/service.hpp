@@ -1,5 +1,5 @@
 /// The `main` function of a program that runs a node: options, `--check`, exit status, signals, systemd, logging and the
-/// data directory. See include/reference/service.md.
+/// data directory. See docs/reference/service.md.
 #pragma once
 
 #include <chrono>

@@ -31,7 +31,7 @@ struct apply_entries {
   bool restored = false;
   log_index results_kept = {}; ///< The log has persisted the results up to this index; see `stored_results`.
   /// The state machine version to apply these entries with, identical on all replicas. It never decreases and never
-  /// exceeds `machine_handle::version`. See include/reference/versions.md.
+  /// exceeds `machine_handle::version`. See docs/reference/versions.md.
   std::uint32_t version = 1;
 };
 

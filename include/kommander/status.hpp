@@ -10,7 +10,7 @@
 
 namespace kommander {
 
-/// The result of a request; include/reference/statuses.md gives the outcome and retry policy of each. The values are
+/// The result of a request; docs/reference/statuses.md gives the outcome and retry policy of each. The values are
 /// part of the wire format, and those below 32 match the original's.
 enum class status : std::uint8_t {
   success = 0,            ///< The request is complete. A proposal is durable on a majority, and applied on the leader.
@@ -129,7 +129,7 @@ struct failure {
   status code = status::errored; ///< The kind of error; never `success`.
   std::string message;           ///< Human-readable error message.
   /// With `proposal_queue_full`, the minimum backoff before a retry, or 0 if unknown; see
-  /// include/reference/overload.md. `error_of` and `failure_of` preserve it.
+  /// docs/reference/overload.md. `error_of` and `failure_of` preserve it.
   std::chrono::milliseconds retry_after{0};
 };
 

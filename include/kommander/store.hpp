@@ -1,4 +1,4 @@
-/// A state machine that stores rows in RocksDB (include/reference/store.md). The application supplies only its rules,
+/// A state machine that stores rows in RocksDB (docs/reference/store.md). The application supplies only its rules,
 /// as row reads and writes. The store handles syncs, snapshots, splits, merges and full disks.
 ///
 /// Each row belongs to one key hash, and an entry touches only the rows of its own hash, so splits never separate them.

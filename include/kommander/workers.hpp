@@ -1,4 +1,4 @@
-/// Workers are application actors that run only on a partition's leader (include/reference/workers.md).
+/// Workers are application actors that run only on a partition's leader (docs/reference/workers.md).
 ///
 ///   auto mailers = kommander::spawn_on_leader(node, kommander::all_partitions,
 ///     [](caf::actor_system& system, const kommander::worker_context& ctx) { return system.spawn(mailer, ctx); });

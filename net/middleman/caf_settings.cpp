@@ -1,4 +1,4 @@
-// Rejects CAF settings that would make a node or client hang, or expose it to attacks. See net/caf-settings.md.
+// Rejects CAF settings that would make a node or client hang, or expose it to attacks. See docs/operations/caf-settings.md.
 #include "kommander/detail/network_setup.hpp"
 
 namespace kommander {

@@ -14,5 +14,5 @@ if(TARGET kommander::opentelemetry)
   set(kommander_opentelemetry_FOUND TRUE)
 else()
   set(kommander_NOT_FOUND_MESSAGE "kommander::opentelemetry needs opentelemetry-cpp with its OTLP/HTTP exporter. Install the \
-packages in include/reference/durable-tracing.md, or add their prefix to CMAKE_PREFIX_PATH.")
+packages in docs/reference/durable-tracing.md, or add their prefix to CMAKE_PREFIX_PATH.")
 endif()

@@ -1,4 +1,4 @@
-/// Names, validity and fingerprints of certificates. net/tls.md describes the names.
+/// Names, validity and fingerprints of certificates. docs/operations/tls.md describes the names.
 #pragma once
 
 #include <array>

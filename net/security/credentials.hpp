@@ -1,4 +1,4 @@
-/// The credentials file, and the permissions that it grants to callers on both ports (net/permissions.md).
+/// The credentials file, and the permissions that it grants to callers on both ports (docs/operations/permissions.md).
 #pragma once
 
 #include <chrono>

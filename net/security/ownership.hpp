@@ -1,4 +1,4 @@
-/// Binds sessions and tickets to the credential of their sender (include/reference/sessions.md).
+/// Binds sessions and tickets to the credential of their sender (docs/reference/sessions.md).
 ///
 /// A port calls `bind_to` exactly once for each such external request, after the permission check. The result travels
 /// with the request, so the leader needs no credentials.

@@ -1,5 +1,5 @@
 /// A layer that authenticates both ends by a shared secret. Afterwards it signs all data, but does not encrypt it.
-/// net/security.md describes the handshake and the keys.
+/// docs/operations/security.md describes the handshake and the keys.
 #pragma once
 
 #include <functional>

@@ -91,7 +91,7 @@ failure_or<shared_secrets> load_client_secrets(const security_config& config) {
     return first.error();
   if (first->empty())
     return invalid_argument("client_secret_file is not set, so clients would hold the nodes' secret, and could act as "
-                            "nodes: give them a secret of their own, as net/security.md shows");
+                            "nodes: give them a secret of their own, as docs/operations/security.md shows");
   auto accepted =
     load_optional_secret("accepted_client_secret", config.accepted_client_secret, config.accepted_client_secret_file);
   if (!accepted)

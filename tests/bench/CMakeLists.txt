@@ -1,4 +1,4 @@
-# The benchmark. It prints results as JSON lines and never fails on a time; see README.md here.
+# The benchmark. It prints results as JSON lines and never fails on a time; see docs/internals/running-benchmarks.md here.
 if(NOT TARGET kommander-server) # some modes run it
   return()
 endif()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Regenerates results.svg and the tables of durable.md from results.jsonl.
+"""Regenerates results.svg and the tables of docs/benchmarks.md from results.jsonl.
 
     kommander-bench --mode durable | python3 tests/bench/chart.py -
 
@@ -147,10 +147,10 @@ def main():
     (HERE / "results.jsonl").write_text("".join(json.dumps(x, separators=(",", ":")) + "\n" for x in results), "utf-8")
     (HERE / "results.svg").write_text(draw(results), "utf-8")
     durable = {x["row"]: x for x in results if x["bench"] == "durable"}
-    page = (HERE / "durable.md").read_text("utf-8")
+    page = (HERE / "../../docs/benchmarks.md").read_text("utf-8")
     page = with_table(page, "rates", RATES, [durable[row] for row in [*DURABLE, *MORE_DURABLE] if row in durable])
     page = with_table(page, "overload", OVERLOAD, [x for x in results if x.get("row") == "overload-interval"])
-    (HERE / "durable.md").write_text(page, "utf-8")
+    (HERE / "../../docs/benchmarks.md").write_text(page, "utf-8")
 
 
 main()

@@ -115,7 +115,7 @@ int run_growth(const bench_options& options) {
 }
 
 void declare(CLI::App& app, bench_options& options) {
-  app.add_option("--mode", options.mode, "what to measure; see tests/bench/README.md")
+  app.add_option("--mode", options.mode, "what to measure; see docs/internals/running-benchmarks.md")
     ->check(CLI::IsMember({"processes", "cases", "store", "durable", "idle", "failover", "restore", "growth", "move"}))
     ->capture_default_str();
   app.add_option("--directory", options.directory, "where the logs go; a fresh temporary directory by default");

@@ -1,4 +1,4 @@
-/* Commit batches of a partition processor (actors/durable/processor.md). README.md maps each action to the code.
+/* Commit batches of a partition processor (docs/internals/durable-processor.md). docs/internals/models.md maps each action to the code.
  *
  * A client sends requests to one actor. The state is the set of the writes that the actor has handled, and each response
  * is that state. Request n has deadline n. The client may retry or give up at any time. Two batches and an opening batch

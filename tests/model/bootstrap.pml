@@ -1,5 +1,5 @@
 /* Three initial members bootstrap a cluster. Their processes end between any two steps, and one member loses its disk.
- * README.md maps each action to the code.
+ * docs/internals/models.md maps each action to the code.
  *
  * A sent message may be delivered at any later time, any number of times, or never. When the faults have ended, all
  * messages arrive. */

@@ -1,5 +1,5 @@
 /* Two channels share a bundle and the queue of their receivers' host. The first receiver may be stuck forever, which must not
- * hold up the second. README.md maps each action to the code. -DBUG=NAME seeds a bug. */
+ * hold up the second. docs/internals/models.md maps each action to the code. -DBUG=NAME seeds a bug. */
 
 #ifndef BUG
 #define BUG 0

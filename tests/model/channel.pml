@@ -1,5 +1,5 @@
 /* One channel between two durable actors, while hosts crash, leaders change, and splits and merges move either actor.
- * README.md maps each action to the code.
+ * docs/internals/models.md maps each action to the code.
  *
  * A push, a response or a cleanup may be delivered at any later time, any number of times, or never. Options:
  *   -DBACKUP    a backup has the entries before time `cut`, which each clock may pass at any moment

@@ -1,4 +1,4 @@
-/* Copies of a disk, and the return with an empty one, as one peer sees them. README.md explains the model. */
+/* Copies of a disk, and the return with an empty one, as one peer sees them. docs/internals/models.md explains the model. */
 #define STARTS 3   /* starts of processes, over both disks */
 #define RENEWALS 2 /* renewals of one start */
 #define PROMISES 2 /* votes or acknowledgements */

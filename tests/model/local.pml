@@ -1,4 +1,4 @@
-/* Local delivery (actors/durable/processor.md) beside the channel of the same two actors. README.md maps each action to the
+/* Local delivery (docs/internals/durable-processor.md) beside the channel of the same two actors. docs/internals/models.md maps each action to the
  * code.
  *
  * The sender sends three messages, one or two per run. At any time, and any number of times, the open batch is sealed,

@@ -1,4 +1,4 @@
-/* Receipts in slots (rules 6 to 10 of actors/durable/processor.md). README.md maps each action to the code.
+/* Receipts in slots (rules 6 to 10 of docs/internals/durable-processor.md). docs/internals/models.md maps each action to the code.
  *
  * A client sends each request to either of two actors, in either of two slots, with either of two deadlines. It may give
  * up at any time, and every request may arrive again. Actor n has key hash n. Any number of splits and merges separate

@@ -1,5 +1,5 @@
 /* A split moves a range of keys from a source to a target, while a client writes them. Leaders of partition 0 and of the
- * source change. Clients use old maps. A log is reliable: each entry takes effect once, in one order. README.md maps
+ * source change. Clients use old maps. A log is reliable: each entry takes effect once, in one order. docs/internals/models.md maps
  * each action to the code.
  *
  * A message may be delivered at any time after its sender could have sent it, any number of times, or never. So a former

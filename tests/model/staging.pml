@@ -1,5 +1,5 @@
 /* One channel between two partitions, whose messages and receipts are staged: rules 11 to 15. It continues channel.pml, and
- * has the same clocks. README.md maps each action to the code.
+ * has the same clocks. docs/internals/models.md maps each action to the code.
  *
  * Options:
  *   -DRECEIVER    the faults and all intermediate steps are at the receiver. By default they are at the sender

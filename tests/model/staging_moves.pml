@@ -1,4 +1,4 @@
-/* Staging rows while splits and merges move their actors: rules 15 and 16. README.md maps each action to the code.
+/* Staging rows while splits and merges move their actors: rules 15 and 16. docs/internals/models.md maps each action to the code.
  *
  * There are three key hashes with one actor each. A batch stages the next number of each actor that its processor serves,
  * which stands for a message or a receipt. -DBUG=NAME seeds a bug. */

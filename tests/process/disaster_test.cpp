@@ -38,8 +38,7 @@ constexpr auto bank_salvage_timeout = timeout;
 
 /// Returns the commands in the block with this name.
 std::string handbook_block(const std::string& name) {
-  std::string page = name.starts_with("backup-") ? "examples/server/handbook/backup.md"
-                                                 : "examples/server/handbook/disaster-recovery.md";
+  std::string page = name.starts_with("backup-") ? "docs/operations/backup.md" : "docs/operations/disaster-recovery.md";
   auto text = read_file(KOMMANDER_SOURCE_DIR "/" + page);
   auto begin = text.find("sh " + name + "\n");
   if (begin == std::string::npos)

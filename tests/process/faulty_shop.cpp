@@ -1,4 +1,4 @@
-// A shop whose orders get stuck in three ways, as in examples/server/handbook/stuck-actor.md.
+// A shop whose orders get stuck in three ways, as in docs/operations/stuck-actor.md.
 #include <sys/resource.h>
 
 #include <csignal>

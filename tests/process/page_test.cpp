@@ -799,7 +799,7 @@ CAF_TEST(the console lists actors with their states and filters them by an index
   call(shop.node(), stop{});
 }
 
-// -- three stuck orders (examples/server/handbook/stuck-actor.md) -----------------------------------------------------
+// -- three stuck orders (docs/operations/stuck-actor.md) -----------------------------------------------------
 
 namespace {
 

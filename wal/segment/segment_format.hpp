@@ -1,4 +1,4 @@
-/// Segment log format, version 1: segment files with batches of records. See README.md for the states after a crash.
+/// Segment log format, version 1: segment files with batches of records. See docs/internals/wal-segment.md for the states after a crash.
 ///
 /// Integers are little-endian. Varints and byte strings are defined in kommander/detail/encoding.hpp.
 ///

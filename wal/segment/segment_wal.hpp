@@ -1,4 +1,4 @@
-/// Log in segment files. Each `write` is one batch with one write and one sync. README.md has the design.
+/// Log in segment files. Each `write` is one batch with one write and one sync. docs/internals/wal-segment.md has the design.
 #pragma once
 
 #include <memory>

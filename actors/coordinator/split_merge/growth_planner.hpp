@@ -1,4 +1,4 @@
-/// Decides which partition is split or merged next, and why others are not (include/reference/partitions.md). Pure.
+/// Decides which partition is split or merged next, and why others are not (docs/reference/partitions.md). Pure.
 ///
 /// Partitions split above `split_bytes` and merge below a quarter of it. This hysteresis keeps a merged partition far
 /// from splitting, and the halves of a split far from merging.

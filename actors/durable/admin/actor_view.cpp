@@ -1,4 +1,4 @@
-// The view of one actor (include/reference/durable-operations.md). The list of problems describes its rows with the same code.
+// The view of one actor (docs/reference/durable-operations.md). The list of problems describes its rows with the same code.
 #include <algorithm>
 
 #include "actors/common/strings.hpp"

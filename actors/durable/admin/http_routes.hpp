@@ -1,4 +1,4 @@
-/// HTTP routes for durable actors (include/reference/durable-http.md).
+/// HTTP routes for durable actors (docs/reference/durable-http.md).
 #pragma once
 
 #include <functional>

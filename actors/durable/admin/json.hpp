@@ -1,5 +1,5 @@
 /// Converts JSON to the encoded bytes of the application's types, and describes it in OpenAPI. The shapes are those of
-/// kommander/detail/shape.hpp, and the rules are in include/reference/encoding.md.
+/// kommander/detail/shape.hpp, and the rules are in docs/reference/encoding.md.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 /// How an inspection sees acknowledged transactions. Their caller has its response before a participant in another partition
-/// has applied its intent, so an inspection first waits for the intents that it finds (../transaction/README.md).
+/// has applied its intent, so an inspection first waits for the intents that it finds (docs/internals/durable-transactions.md).
 #pragma once
 
 #include "actors/durable/admin/scans.hpp"

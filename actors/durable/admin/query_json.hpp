@@ -1,4 +1,4 @@
-/// Index queries as JSON (include/reference/durable-indexes.md).
+/// Index queries as JSON (docs/reference/durable-indexes.md).
 #pragma once
 
 #include "kommander/durable.hpp"

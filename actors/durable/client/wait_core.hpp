@@ -1,5 +1,5 @@
 /// Pure core of a client's waiting reads, workflows and watches. It takes over after a request's first response, and repeats
-/// the read whenever the host reports a change. ../waits.md has the protocol.
+/// the read whenever the host reports a change. docs/internals/durable-waits.md has the protocol.
 #pragma once
 
 #include "actors/durable/client/batcher_core.hpp"

@@ -1,4 +1,4 @@
-/// The actor that runs a node's effect attempts within their policies, and reports each result (README.md). It outlives
+/// The actor that runs a node's effect attempts within their policies, and reports each result (docs/internals/durable-actors.md). It outlives
 /// the hosts, so that a split or a leader change does not lose the result of a running attempt.
 #pragma once
 

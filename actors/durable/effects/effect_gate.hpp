@@ -1,4 +1,4 @@
-/// Lets a stopping node dispatch no further attempts, and wait for the others (../README.md#effects).
+/// Lets a stopping node dispatch no further attempts, and wait for the others (docs/internals/durable-actors.md#effects).
 #pragma once
 
 #include <atomic>

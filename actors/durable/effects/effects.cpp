@@ -1,4 +1,4 @@
-// An effect's row, from `emit` to its outcome (README.md). The attempts themselves run in effect_executor.cpp.
+// An effect's row, from `emit` to its outcome (docs/internals/durable-actors.md). The attempts themselves run in effect_executor.cpp.
 #include "actors/durable/handler/actor_batch.hpp"
 
 namespace kommander::durable {

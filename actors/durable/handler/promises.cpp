@@ -1,4 +1,4 @@
-// A promise from `make_promise` to its result (../waits.md). The record says whether it is pending, its row says who gets
+// A promise from `make_promise` to its result (docs/internals/durable-waits.md). The record says whether it is pending, its row says who gets
 // the result, and a result row keeps that for outside callers.
 #include <algorithm>
 

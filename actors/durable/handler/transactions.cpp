@@ -1,4 +1,4 @@
-// What a run does for a transaction (../transaction/README.md): it starts one, prepares its part of one, or resolves that.
+// What a run does for a transaction (docs/internals/durable-transactions.md): it starts one, prepares its part of one, or resolves that.
 #include <algorithm>
 
 #include <spdlog/fmt/fmt.h>

@@ -1,4 +1,4 @@
-/// The indexes of a cluster, and the entries that a state has in them (README.md). Pure functions.
+/// The indexes of a cluster, and the entries that a state has in them (docs/internals/durable-indexes.md). Pure functions.
 #pragma once
 
 #include <set>

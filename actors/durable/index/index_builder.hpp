@@ -1,5 +1,5 @@
 /// The part of a processor that adopts new definitions, backfills them, and removes the entries of dropped indexes
-/// (README.md). It takes one step at a time, so each step sees the definitions that were active when it began.
+/// (docs/internals/durable-indexes.md). It takes one step at a time, so each step sees the definitions that were active when it began.
 #pragma once
 
 #include "actors/durable/index/index_query.hpp"

@@ -1,4 +1,4 @@
-/// Index queries: how a partition serves its share, and how the shares are merged (README.md).
+/// Index queries: how a partition serves its share, and how the shares are merged (docs/internals/durable-indexes.md).
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-/// Which indexes a range of keys maintains, and how far each is built (README.md).
+/// Which indexes a range of keys maintains, and how far each is built (docs/internals/durable-indexes.md).
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-/// The staged rows of one kind that this processor has committed (../staging.md). Most become obsolete within a moment,
+/// The staged rows of one kind that this processor has committed (docs/internals/durable-staging.md). Most become obsolete within a moment,
 /// and so never get a row of their own. The others are spilled, oldest first.
 #pragma once
 

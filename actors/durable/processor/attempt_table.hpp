@@ -1,4 +1,4 @@
-/// The transactions that a processor coordinates (../transaction/README.md), and what they wait for.
+/// The transactions that a processor coordinates (docs/internals/durable-transactions.md), and what they wait for.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-// The coordinator's side of a transaction (../transaction/README.md). An attempt lives in memory until it commits.
+// The coordinator's side of a transaction (docs/internals/durable-transactions.md). An attempt lives in memory until it commits.
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/durable/processor/processor.hpp"

@@ -1,4 +1,4 @@
-// The participant's side of a transaction (../transaction/README.md): admits prepares by wait-die, and takes decisions.
+// The participant's side of a transaction (docs/internals/durable-transactions.md): admits prepares by wait-die, and takes decisions.
 #include "actors/durable/processor/processor.hpp"
 #include "actors/durable/wire_status.hpp"
 

@@ -1,4 +1,4 @@
-/// Core of a host: runs the inputs of a partition's actors, and commits their changes in batches (../processor.md). It
+/// Core of a host: runs the inputs of a partition's actors, and commits their changes in batches (docs/internals/durable-processor.md). It
 /// never blocks, and uses no CAF or threads.
 #pragma once
 

@@ -1,4 +1,4 @@
-/// Tells clients which of their actors have changed, so that they repeat their waiting reads. ../waits.md has the protocol.
+/// Tells clients which of their actors have changed, so that they repeat their waiting reads. docs/internals/durable-waits.md has the protocol.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-/// Gets a node's release accepted by the cluster, and keeps its gate and its type suspensions up to date (README.md).
+/// Gets a node's release accepted by the cluster, and keeps its gate and its type suspensions up to date (docs/internals/durable-actors.md).
 #pragma once
 
 #include "actors/common/restore_pause.hpp"

@@ -1,5 +1,5 @@
 /// The schema of a release, and the check that it reads the data of all earlier releases correctly. Pure functions; the
-/// rules are in include/reference/durable-releases.md.
+/// rules are in docs/reference/durable-releases.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-/// After a salvage, finds the open asks whose receivers have not been probed yet (../messages.md).
+/// After a salvage, finds the open asks whose receivers have not been probed yet (docs/internals/durable-messages.md).
 ///
 /// Each host reads the asks from before the salvage until one whole pass has found none. Their rows record the probe, so
 /// the work survives failovers and splits. The asks of release 0.10 are in no index, so a second search looks for them at

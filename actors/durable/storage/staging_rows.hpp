@@ -1,4 +1,4 @@
-/// Staging rows as the store has them (../staging.md): which keys they cover, and how queries see their messages.
+/// Staging rows as the store has them (docs/internals/durable-staging.md): which keys they cover, and how queries see their messages.
 #pragma once
 
 #include "actors/durable/storage/actor_rows.hpp"

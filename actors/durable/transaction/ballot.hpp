@@ -1,4 +1,4 @@
-/// The votes of one attempt of a transaction (README.md). Pure.
+/// The votes of one attempt of a transaction (docs/internals/durable-transactions.md). Pure.
 #pragma once
 
 #include "actors/durable/storage/rows.hpp"

@@ -1,4 +1,4 @@
-/// The committed decisions of a partition (README.md). Each is sent to its participants until all have confirmed it.
+/// The committed decisions of a partition (docs/internals/durable-transactions.md). Each is sent to its participants until all have confirmed it.
 #pragma once
 
 #include "actors/durable/storage/cleanup.hpp"

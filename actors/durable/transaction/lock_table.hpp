@@ -1,4 +1,4 @@
-/// The committed intents of a partition (README.md). Each locks its actor, and asks its coordinator until it is resolved.
+/// The committed intents of a partition (docs/internals/durable-transactions.md). Each locks its actor, and asks its coordinator until it is resolved.
 #pragma once
 
 #include "actors/durable/transaction/peer_calls.hpp"

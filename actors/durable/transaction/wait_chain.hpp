@@ -1,4 +1,4 @@
-/// Finds cycles of messages whose transactions each wait for the next message (README.md). Pure.
+/// Finds cycles of messages whose transactions each wait for the next message (docs/internals/durable-transactions.md). Pure.
 #pragma once
 
 #include <set>

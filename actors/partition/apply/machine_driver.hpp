@@ -244,7 +244,7 @@ public:
     return halt_ && halt_->has_broken_import;
   }
 
-  // -- store failures (actors/store/README.md) ---------------------------------------------------------------------
+  // -- store failures (docs/internals/store.md) ---------------------------------------------------------------------
 
   /// Halts if the store has failed, and reopens the partition in the replacement database.
   void check_store();

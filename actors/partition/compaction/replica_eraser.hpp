@@ -1,4 +1,4 @@
-/// A replica's share of an erasure: it removes deleted data from the rows and the log (actors/node/erasure.md).
+/// A replica's share of an erasure: it removes deleted data from the rows and the log (docs/internals/erasure.md).
 #pragma once
 
 #include <spdlog/fmt/fmt.h>

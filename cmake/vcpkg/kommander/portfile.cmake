@@ -1,4 +1,4 @@
-# An overlay port for vcpkg. It builds the checkout around it; see include/reference/installing.md.
+# An overlay port for vcpkg. It builds the checkout around it; see docs/reference/installing.md.
 get_filename_component(SOURCE_PATH "${CMAKE_CURRENT_LIST_DIR}/../../.." ABSOLUTE)
 
 vcpkg_check_features(OUT_FEATURE_OPTIONS parts FEATURES http KOMMANDER_HTTP rocksdb KOMMANDER_ROCKSDB sqlite KOMMANDER_SQLITE)

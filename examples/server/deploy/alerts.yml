@@ -1,4 +1,4 @@
-# Prometheus alerting rules. ../handbook/alerts.md gives the remedy for each.
+# Prometheus alerting rules. docs/operations/alerts.md gives the remedy for each.
 # Job names must start with "kommander". The job and cluster labels keep several clusters apart.
 groups:
   - name: kommander

@@ -1,7 +1,7 @@
 /// RocksDB iterators that report every read error, for the store and the log. Free of CAF and of RocksDB's headers.
 ///
 /// RocksDB 7.8 can drop the error of a table file during a scan, and then continues without that file's level. The scan succeeds
-/// with missing, stale or deleted records. wal/rocksdb/README.md has the details.
+/// with missing, stale or deleted records. docs/internals/wal-rocksdb.md has the details.
 #pragma once
 
 #include <atomic>

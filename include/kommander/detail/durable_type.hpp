@@ -422,7 +422,7 @@ auto report_handler() {
   static_assert(
     Found != handler_error::wrong_response,
     "the response to this message has no encoding: return void, a struct with KOMMANDER_FIELDS, or a type of "
-    "include/reference/encoding.md");
+    "docs/reference/encoding.md");
 }
 
 template <class T, class Argument>

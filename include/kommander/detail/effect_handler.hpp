@@ -38,7 +38,7 @@ struct effect_info {
   }
 };
 
-/// How the effects of one type run (include/reference/durable-effects.md). `spawn_durable` fails for an invalid value.
+/// How the effects of one type run (docs/reference/durable-effects.md). `spawn_durable` fails for an invalid value.
 struct effect_policy {
   /// An attempt fails after this time, and its later result is ignored. 1 ms to 24 h; time in the queue does not count.
   std::chrono::milliseconds timeout{30'000};
@@ -94,7 +94,7 @@ effect_handler make_effect_handler(Function function, const effect_policy& polic
     using value = std::decay_t<std::invoke_result_t<const Function&, const Effect&, const effect_info&>>;
     constexpr bool is_storable = std::is_void_v<value> || has_encoding<value>;
     static_assert(is_storable, "the result of this effect has no encoding: return void or a type of "
-                               "include/reference/encoding.md, and report a failure by throwing");
+                               "docs/reference/encoding.md, and report a failure by throwing");
     if constexpr (is_storable) {
       handler = describe_effect<Effect, value>(policy);
       handler.blocks = true;

@@ -24,7 +24,7 @@ failure_or<done> check_network_settings(const caf::actor_system_config& config);
 
 /// Reloads the certificate, key and CA files of all nodes and clients in this process, for example on SIGHUP. Only new
 /// connections are affected. Without this call, the first new connection after 30 s picks up changed files. If a file
-/// is corrupt or peers would reject the certificate (net/tls.md), the old certificates stay in use, and an error
+/// is corrupt or peers would reject the certificate (docs/operations/tls.md), the old certificates stay in use, and an error
 /// naming the file is logged and returned. Thread-safe; blocks on file I/O.
 failure_or<done> reload_certificates();
 

@@ -2,7 +2,7 @@
 ///
 /// A long queue alone is not overload: bursts, stalls and a fixed set of callers cause one too. Overload means that it
 /// *keeps growing while being served*. The gate then admits only what the measured rate can serve within the allowed
-/// wait (Little's law), and reopens after a second without rejections. See include/reference/overload.md.
+/// wait (Little's law), and reopens after a second without rejections. See docs/reference/overload.md.
 ///
 /// A *flow* is a share of the load, such as a partition. Flows below their fair share of the limit are never shed.
 #pragma once

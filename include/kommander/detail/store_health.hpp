@@ -1,6 +1,6 @@
 /// The failure and rebuild state of a store, shared with its node and the replicas. Thread-safe and free of CAF.
 ///
-/// actors/store/README.md describes the transitions.
+/// docs/internals/store.md describes the transitions.
 #pragma once
 
 #include <any>

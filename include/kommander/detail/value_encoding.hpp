@@ -1,4 +1,4 @@
-/// Templates and macros behind kommander/encoding.hpp. include/reference/encoding.md defines the frozen format.
+/// Templates and macros behind kommander/encoding.hpp. docs/reference/encoding.md defines the frozen format.
 #pragma once
 
 #include <algorithm>
@@ -169,7 +169,7 @@ concept has_encoding =
 template <class T>
 struct check_encoding {
   static_assert(has_encoding<T>, "this type has no encoding: write KOMMANDER_FIELDS(type, members...) after a struct, "
-                                 "in its namespace; include/reference/encoding.md lists the other types");
+                                 "in its namespace; docs/reference/encoding.md lists the other types");
 };
 
 template <class Clock, class Duration>

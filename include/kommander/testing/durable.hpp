@@ -1,4 +1,4 @@
-/// Test kit for durable actors (include/reference/durable-testing.md): a whole cluster in virtual time, or a single
+/// Test kit for durable actors (docs/reference/durable-testing.md): a whole cluster in virtual time, or a single
 /// actor on its own. Works with any test framework: a failed check throws `cluster_failure`.
 ///
 ///   kommander::testing::durable_cluster<account> bank;

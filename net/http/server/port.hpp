@@ -1,4 +1,4 @@
-/// HTTP connection handling. One Boost.Asio I/O thread serves all sockets and never runs a handler (../README.md).
+/// HTTP connection handling. One Boost.Asio I/O thread serves all sockets and never runs a handler (docs/internals/http-server.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-/// Durable actors on three processes, beside PostgreSQL; see tests/bench/durable.md.
+/// Durable actors on three processes, beside PostgreSQL; see docs/benchmarks.md.
 #pragma once
 
 #include <string>

@@ -223,7 +223,7 @@ CAF_TEST(the commands of the page give the exact total during transfers) {
           std::ignore = call(from, bank::capture{id, to});
       }
     });
-  const std::string page = "examples/ctl/export.md";
+  const std::string page = "docs/operations/kommanderctl-export.md";
   auto total = test::blocks_in(read_file(KOMMANDER_SOURCE_DIR "/" + page), "sql").at(0);
   run_commands_of(page);
   CAF_CHECK_EQUAL(select("bank.db", total), "20000");

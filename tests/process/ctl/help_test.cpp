@@ -117,7 +117,7 @@ CAF_TEST(each command and option mentioned in the repository exists) {
   const fs::path root{KOMMANDER_SOURCE_DIR};
   const std::set<fs::path> with_mistakes{"help_test.cpp", "usage_test.cpp"};
   std::vector<fs::path> files{root / "README.md"};
-  for (const auto* directory : {".github", "actors", "cmake", "examples", "include", "net", "tests", "wal"})
+  for (const auto* directory : {".github", "actors", "cmake", "docs", "examples", "include", "net", "tests", "wal"})
     for (const auto& entry : fs::recursive_directory_iterator{root / directory})
       if (entry.is_regular_file() && !with_mistakes.contains(entry.path().filename()))
         files.push_back(entry.path());

@@ -38,8 +38,8 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
     await_client_ports(user, asked);
     await_http_ports(servers);
     servers.kill(leader);
-    run_page(servers, asked, "include/reference/kv-http.md");
-    run_page(servers, asked, "examples/ctl/store.md");
+    run_page(servers, asked, "docs/reference/kv-http.md");
+    run_page(servers, asked, "docs/operations/kommanderctl-store.md");
   });
 }
 
@@ -58,7 +58,7 @@ CAF_TEST(the commands of the page on prefixes work after the leader has failed) 
     await_http_ports(servers);
     run_script(servers, "umask 077; echo " + token + " > shop.token; kommanderctl put users/ann Ann");
     servers.kill(leader);
-    run_page(servers, asked, "include/reference/kv.md");
+    run_page(servers, asked, "docs/reference/kv.md");
   });
 }
 
@@ -69,7 +69,7 @@ CAF_TEST(the five lines of the README put and get and watch without any option) 
   temporary_directory scratch;
   for (const auto* name : {"kommander-server", "kommanderctl"})
     std::filesystem::create_symlink(std::filesystem::absolute(ctl_path()).replace_filename(name), scratch / name);
-  auto page = read_file(KOMMANDER_SOURCE_DIR "/include/reference/kv.md");
+  auto page = read_file(KOMMANDER_SOURCE_DIR "/docs/reference/kv.md");
   std::istringstream lines{page.substr(page.find("```sh store"))};
   std::vector<child> running;
   auto output = [&](std::size_t line) { return read_file(scratch / std::to_string(line)); };

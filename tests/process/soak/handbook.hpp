@@ -1,4 +1,4 @@
-/// Steps of an operator, as examples/server/handbook/ has them, and the checks between events. Each step waits for its
+/// Steps of an operator, as docs/operations/ has them, and the checks between events. Each step waits for its
 /// end, and throws if the end does not come.
 #pragma once
 

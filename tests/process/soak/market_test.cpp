@@ -1,4 +1,4 @@
-/// Workflows, indexes, transactions and a unique key together, on three processes. README.md describes a run.
+/// Workflows, indexes, transactions and a unique key together, on three processes. docs/internals/soak.md describes a run.
 #define CAF_SUITE soak_durable
 
 #include "kommander/kommander.hpp"

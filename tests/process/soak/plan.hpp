@@ -1,4 +1,4 @@
-/// Settings of a run, from the environment. README.md explains the variables.
+/// Settings of a run, from the environment. docs/internals/soak.md explains the variables.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-/// Three store servers go through growth, client bursts, backups and faults. README.md describes a run.
+/// Three store servers go through growth, client bursts, backups and faults. docs/internals/soak.md describes a run.
 #define CAF_SUITE soak
 
 #include "kommander/kommander.hpp"

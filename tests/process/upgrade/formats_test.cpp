@@ -2,7 +2,7 @@
 /// A value is written in the oldest format that can represent it, so the samples of format 1 are current too.
 ///
 /// A difference means that members of the previous release could not read this one: add fields with `since`
-/// (actors/design/formats.md). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` rewrites the unreleased samples.
+/// (docs/internals/formats.md). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` rewrites the unreleased samples.
 #define CAF_SUITE formats
 
 #include "kommander/kommander.hpp"

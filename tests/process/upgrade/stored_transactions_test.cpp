@@ -213,7 +213,7 @@ void write_club() {
 
 // -- reading them -----------------------------------------------------------------------------------------------------
 
-/// Returns the values in a stopped node's store by row name. The keys are documented in actors/store/README.md.
+/// Returns the values in a stopped node's store by row name. The keys are documented in docs/internals/store.md.
 std::map<std::string, kommander::bytes> read_rows(const std::string& directory) {
   namespace storage = kommander::row_storage;
   constexpr std::size_t table_offset = 10; // after 'p', the partition id and the slot

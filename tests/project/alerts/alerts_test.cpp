@@ -57,7 +57,7 @@ CAF_TEST(a cluster without nodes has a critical alert and two clusters stay apar
 
 CAF_TEST(the handbook has a remedy for each alert) {
   auto names = matches_in(project_file("examples/server/deploy/alerts.yml"), R"(alert: (\w+))");
-  auto page = project_file("examples/server/handbook/alerts.md");
+  auto page = project_file("docs/operations/alerts.md");
   CAF_CHECK(names.size() > 10);
   for (const auto& name : names)
     CAF_CHECK_EQUAL(page.find("`" + name + "`") != std::string::npos ? "" : name, "");
@@ -86,7 +86,7 @@ CAF_TEST(Prometheus accepts each dashboard query) {
 }
 
 CAF_TEST(the reference has each metric of the dashboard) {
-  auto page = project_file("include/reference/metrics.md");
+  auto page = project_file("docs/reference/metrics.md");
   for (const auto& query : dashboard_queries())
     for (const auto& name :
          matches_in(query, R"((?:kommander_app_durable_|kommander_app_transaction_)?(\w+?)(?:_bucket)?\{)"))

@@ -5,7 +5,7 @@ target_compile_definitions(test-server_options PRIVATE KOMMANDER_VERSION="${PROJ
 
 # Writes the code of the given pages of the reference into a file.
 function(code_of_pages code)
-  list(TRANSFORM ARGN PREPEND "${PROJECT_SOURCE_DIR}/include/reference/" OUTPUT_VARIABLE pages)
+  list(TRANSFORM ARGN PREPEND "${PROJECT_SOURCE_DIR}/docs/reference/" OUTPUT_VARIABLE pages)
   list(TRANSFORM pages APPEND ".md")
   add_custom_command(
     OUTPUT "${code}"

@@ -230,7 +230,7 @@ CAF_TEST(the queries of the page on indexes work and match their description) {
   alone.node = blog.node();
   CAF_REQUIRE(test::eventually([&] { return blog.count(by_tag()).get().ok(); }));
   auto variables = "NODE=http://127.0.0.1:" + std::to_string(settings.http_port) + "\n";
-  for (const auto& each : test::commands_in(KOMMANDER_SOURCE_DIR "/include/reference/durable-indexes.md")) {
+  for (const auto& each : test::commands_in(KOMMANDER_SOURCE_DIR "/docs/reference/durable-indexes.md")) {
     if (each.command.starts_with("QUERY="))
       variables += each.command + "\n";
     if (auto done = test::run_shell(variables + each.command); !test::fits(each.output, done.output))
@@ -343,7 +343,7 @@ CAF_TEST_FIXTURE_SCOPE(with_approvals, approvals)
 CAF_TEST(the commands of the page on waiting work and kommanderctl does not wait) {
   if (test::skipped(test::missing_program("curl")))
     return;
-  auto commands = test::commands_in(KOMMANDER_SOURCE_DIR "/include/reference/durable-http.md");
+  auto commands = test::commands_in(KOMMANDER_SOURCE_DIR "/docs/reference/durable-http.md");
   std::erase_if(commands, std::not_fn(needs_approvals));
   CAF_CHECK(commands.size() > 5);
   for (const auto& each : commands)
@@ -464,8 +464,8 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
   for (auto partition : {partition_id{1}, partition_id{2}})
     CAF_REQUIRE(test::eventually([&] { return call(nodes[0].node, transfer_leadership{partition, first}).ok(); }));
   nodes[0].stop_now();
-  for (const auto* page :
-       {"/include/reference/durable-http.md", "/examples/ctl/actors.md", "/include/reference/durable-supervision.md"}) {
+  for (const auto* page : {"/docs/reference/durable-http.md", "/docs/operations/kommanderctl-actors.md",
+                           "/docs/reference/durable-supervision.md"}) {
     auto commands = test::commands_in(KOMMANDER_SOURCE_DIR + std::string{page});
     std::erase_if(commands, needs_approvals);
     CAF_CHECK(commands.size() > 5);

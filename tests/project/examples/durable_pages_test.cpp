@@ -1,4 +1,4 @@
-/// The code of the pages on durable actors in include/reference, on three nodes with a failover.
+/// The code of the pages on durable actors in docs/reference, on three nodes with a failover.
 #define CAF_SUITE durable_pages
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// The example in include/reference/following.md compiles and does what it says.
+/// The example in docs/reference/following.md compiles and does what it says.
 #define CAF_SUITE following_example
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// Follows each chapter of examples/guide as a reader does: its code is that of its files, and its commands print what it shows.
+/// Follows each chapter of docs/guide as a reader does: its code is that of its files, and its commands print what it shows.
 #define CAF_SUITE guide
 #include <caf/test/unit_test.hpp>
 
@@ -22,6 +22,7 @@ namespace fs = std::filesystem;
 using namespace kommander::test;
 
 const std::string guide = KOMMANDER_SOURCE_DIR "/examples/guide/";
+const std::string pages = KOMMANDER_SOURCE_DIR "/docs/guide/";
 
 /// The build has compiled the programs of the guide, so this `cmake` links each copied source to its program. The suite `install`
 /// runs the real one on the chapters' CMakeLists.txt.
@@ -55,7 +56,7 @@ std::string without_indentation(const std::string& text) {
 }
 
 void check_code(const std::string& chapter) {
-  auto page = read_file(guide + chapter + ".md");
+  auto page = read_file(pages + chapter + ".md");
   auto files = fs::exists(guide + chapter + ".cpp") ? read_file(guide + chapter + ".cpp") : "";
   for (const auto* name :
        {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp", "../durable/trip.hpp",
@@ -91,7 +92,7 @@ void follow(const std::string& chapter) {
   if (skipped(missing_program("curl")))
     return;
   temporary_directory dir;
-  auto commands = commands_in(guide + chapter + ".md");
+  auto commands = commands_in(pages + chapter + ".md");
   CAF_REQUIRE(!commands.empty());
   auto session = run_commands(commands, dir);
   CAF_MESSAGE(session.output);

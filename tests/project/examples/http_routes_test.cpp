@@ -1,4 +1,4 @@
-/// The code of include/reference/http-routes.md, on three nodes with a failover.
+/// The code of docs/reference/http-routes.md, on three nodes with a failover.
 #define CAF_SUITE http_routes_example
 #include <caf/test/unit_test.hpp>
 

@@ -601,7 +601,7 @@ CAF_TEST(a value of the configuration file is read as it is written or rejected)
 }
 
 CAF_TEST(the server and an application read the file of the reference alike) {
-  auto page = content_of(KOMMANDER_SOURCE_DIR "/include/reference/settings.md");
+  auto page = content_of(KOMMANDER_SOURCE_DIR "/docs/reference/settings.md");
   auto begin = page.find('\n', page.find("```ini node.conf"));
   options_file file{page.substr(begin, page.find("```", begin) - begin)
                     + "auth-mode = mutual-tls\ncertificate = node.pem\nprivate-key = /node.key\n"};

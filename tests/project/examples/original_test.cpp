@@ -21,9 +21,9 @@ using namespace kommander;
 
 namespace {
 
-constexpr const char* first_page = "include/reference/original-names.md";
-constexpr const char* members_page = "include/reference/original-iraft.md";
-constexpr const char* settings_page = "include/reference/original-settings.md";
+constexpr const char* first_page = "docs/reference/original-names.md";
+constexpr const char* members_page = "docs/reference/original-iraft.md";
+constexpr const char* settings_page = "docs/reference/original-settings.md";
 
 using texts = std::vector<std::string>;
 

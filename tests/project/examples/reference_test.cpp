@@ -1,4 +1,4 @@
-/// The examples in include/reference/ compile and do what they say.
+/// The examples in docs/reference/ compile and do what they say.
 #define CAF_SUITE reference_examples
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// The example of include/reference/store.md, on three nodes with a failover.
+/// The example of docs/reference/store.md, on three nodes with a failover.
 #define CAF_SUITE store_example
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// The examples of include/reference/time.md and include/reference/encoding.md, on three nodes with a failover.
+/// The examples of docs/reference/time.md and docs/reference/encoding.md, on three nodes with a failover.
 #define CAF_SUITE time_examples
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// The example in include/reference/versions.md, in a rolling upgrade with a failover.
+/// The example in docs/reference/versions.md, in a rolling upgrade with a failover.
 #define CAF_SUITE versions_example
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-/// The examples of include/reference/workers.md and metrics.md do what the pages say, on three nodes.
+/// The examples of docs/reference/workers.md and docs/reference/metrics.md do what the pages say, on three nodes.
 #define CAF_SUITE workers_example
 #include <caf/test/unit_test.hpp>
 

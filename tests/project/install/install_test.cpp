@@ -74,10 +74,11 @@ CAF_TEST(the same application builds against the shared library and runs) {
 
 CAF_TEST(the project of the guide builds its test against the installed library) {
   const std::string guide = KOMMANDER_SOURCE_DIR "/examples/guide/";
+  const std::string pages = KOMMANDER_SOURCE_DIR "/docs/guide/";
   elsewhere there{"guide"};
   std::ofstream lists{there.path("source/CMakeLists.txt")};
   for (std::string chapter : {"1_one_node", "5_testing", "7_partitions"})
-    lists << kommander::test::blocks_in(read_file(guide + chapter + ".md"), "cmake").at(0) << std::flush;
+    lists << kommander::test::blocks_in(read_file(pages + chapter + ".md"), "cmake").at(0) << std::flush;
   for (const auto& [from, to] : {std::pair{"1_one_node.cpp", "tickets.cpp"},
                                  {"5_testing.cpp", "tickets_test.cpp"},
                                  {"7_partitions.cpp", "client.cpp"},
@@ -98,7 +99,7 @@ CAF_TEST(the command with pkg config builds the application against both librari
   const std::string shell = R"(c++() { $CMAKE_CXX_COMPILER_LAUNCHER ')" CXX_COMPILER R"(' "$@"; }; )"
                             R"sh(export PKG_CONFIG_PATH="$(dirname "$(find ../moved -name kommander.pc)")"; )sh";
   std::ofstream{there.path("run/build.sh")}
-    << shell << block_of("include/reference/installing.md", "With pkg-config", "sh")
+    << shell << block_of("docs/reference/installing.md", "With pkg-config", "sh")
     << R"sh(LD_LIBRARY_PATH=$(pkg-config --libs-only-L kommander | sed 's/ *-L/:/g; s/^://; s/ *$//') ./app)sh";
   fs::copy_file(there.path("source/main.cpp"), there.path("run/main.cpp"));
   for (const auto& [options, said] : {std::pair{"", "ann has 500\n"}, {"--component shared", "ann has 1000\n"}}) {

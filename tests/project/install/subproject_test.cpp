@@ -1,4 +1,4 @@
-/// The library as a part of another project, with the CMake code of include/reference/installing.md. The parents use Makefiles
+/// The library as a part of another project, with the CMake code of docs/reference/installing.md. The parents use Makefiles
 /// and have no build type. Only the last test compiles the library.
 #define CAF_SUITE subproject
 #include <caf/test/unit_test.hpp>
@@ -18,7 +18,7 @@ namespace {
 
 using namespace kommander::test;
 
-const std::string page = "include/reference/installing.md";
+const std::string page = "docs/reference/installing.md";
 const std::string cmake = "'" CMAKE_PROGRAM "' ";
 const std::string checkout = "'" KOMMANDER_SOURCE_DIR "'";
 
@@ -27,7 +27,8 @@ struct parent : scratch_project {
   explicit parent(const std::string& name) : scratch_project{name} {
     fs::copy_file(KOMMANDER_SOURCE_DIR "/tests/project/install/three_nodes.cpp", path("source/main.cpp"));
     fs::create_directories(path("source/third_party/kommander"));
-    for (const std::string part : {"CMakeLists.txt", "actors", "cmake", "examples", "include", "net", "tests", "wal"})
+    for (const std::string part :
+         {"CMakeLists.txt", "actors", "cmake", "docs", "examples", "include", "net", "tests", "wal"})
       fs::create_symlink(KOMMANDER_SOURCE_DIR "/" + part, path("source/third_party/kommander/" + part));
   }
 

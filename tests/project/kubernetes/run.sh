@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the Helm chart and the handbook's commands on a real Kubernetes, under load. See README.md.
+# Runs the Helm chart and the handbook's commands on a real Kubernetes, under load. See docs/internals/kubernetes-test.md.
 set -euo pipefail
 if [ $# -lt 2 ] || [ -z "$1" ]; then
   echo "usage: $0 CONTEXT IMAGE [OPTION OF helm install]..." >&2
@@ -42,7 +42,7 @@ trap clean_up EXIT
 
 handbook() {
   local commands
-  commands=$(awk -v name="kubernetes-$1" '/^```/ { on = !on && $2 == name; next } on' "$checkout"/examples/server/handbook/kubernetes*.md)
+  commands=$(awk -v name="kubernetes-$1" '/^```/ { on = !on && $2 == name; next } on' "$checkout"/docs/operations/kubernetes*.md)
   (cd "$work"; eval "${commands:?the handbook has no block kubernetes-$1}")
 }
 

@@ -31,17 +31,17 @@ struct small_project {
   temporary_directory root;
 
   small_project() {
-    for (const auto* name : {"cmake", ".github", "wal"})
+    for (const auto* name : {"docs", ".github", "wal"})
       fs::create_directory(root / name);
-    fs::copy(KOMMANDER_SOURCE_DIR "/cmake/manual", root / "cmake/manual", fs::copy_options::recursive);
-    std::ofstream{root / "cmake/manual/small.yml"} << "INHERIT: mkdocs.yml\nnav: [README.md, .github/SECURITY.md]\n";
+    fs::copy(KOMMANDER_SOURCE_DIR "/docs/site", root / "docs/site", fs::copy_options::recursive);
+    std::ofstream{root / "docs/site/small.yml"} << "INHERIT: mkdocs.yml\nnav: [README.md, .github/SECURITY.md]\n";
     std::ofstream{root / ".github/SECURITY.md"} << "# Security\n## `a_b` & 1.x\n## Twice\n## Twice\n";
     std::ofstream{root / "wal/a.cpp"} << "int in_the_source;\n";
   }
 
   shell_result build(const std::string& front_page) {
     std::ofstream{root / "README.md"} << "# Front\n\n" << front_page << "\n";
-    return build_site(root / "cmake/manual/small.yml", root / "site");
+    return build_site(root / "docs/site/small.yml", root / "site");
   }
 
   bool fails_with(const std::string& front_page, const std::string& error) {
@@ -60,10 +60,10 @@ CAF_TEST(the manual builds with a search index and loads nothing from other host
   if (lacks_mkdocs())
     return;
   temporary_directory site;
-  CAF_REQUIRE_EQUAL(build_site(KOMMANDER_SOURCE_DIR "/cmake/manual/mkdocs.yml", site.path()).status, 0);
+  CAF_REQUIRE_EQUAL(build_site(KOMMANDER_SOURCE_DIR "/docs/site/mkdocs.yml", site.path()).status, 0);
   auto sections = nlohmann::json::parse(read_file(site / "search/search_index.json")).at("docs");
   CAF_CHECK(std::any_of(sections.begin(), sections.end(), [](const nlohmann::json& section) {
-    return section.at("location") == "examples/guide/concepts/deduplication.html#idempotency-keys"
+    return section.at("location") == "docs/concepts/deduplication.html#idempotency-keys"
            && contains(section.at("text").get<std::string>(), "retry");
   }));
   const std::string external = R"('<(script|link|img) [^>]*"(https?:)?//')";

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Runs the commands of the handbook (examples/server/handbook/) on machines: a cluster begins, gets a fourth node,
+# Runs the commands of the handbook (docs/operations/) on machines: a cluster begins, gets a fourth node,
 # restarts, gets a new disk, loses the fourth node, and gets new credentials and certificates. Then promtool checks the
 # alerts and the metrics.
 #   unshare … sh handbook.sh PACKAGES CHECKOUT
 . "$(dirname "$0")/machines.sh"
-handbook=examples/server/handbook
+handbook=docs/operations
 unset KOMMANDER_CONFIG
 export HOME=/root
 install_packages

@@ -1,4 +1,4 @@
-/// The Debian packages, and the operator's handbook (examples/server/handbook/). Its commands run unchanged
+/// The Debian packages, and the operator's handbook (docs/operations/). Its commands run unchanged
 /// on machines with these packages.
 #define CAF_SUITE packages
 #include <caf/test/unit_test.hpp>
@@ -97,8 +97,9 @@ CAF_TEST(the installed handbook has no dead link and the copyright file names th
   }
   CAF_CHECK_GREATER(links, 100u);
   CAF_CHECK(fs::exists(directory / "deploy/chart/templates/statefulset.yaml"));
-  for (const auto& page : fs::directory_iterator{KOMMANDER_SOURCE_DIR "/examples/server/handbook"})
-    CAF_CHECK(fs::exists(directory / "handbook" / page.path().filename()));
+  for (const auto& page : fs::directory_iterator{KOMMANDER_SOURCE_DIR "/docs/operations"})
+    if (auto name = page.path().filename(); name != "README.md")
+      CAF_CHECK(fs::exists(directory / "handbook" / name));
   for (const auto* part : {"uPlot", "Leon Sorokin", "the Kommander for CAF authors", "Permission is hereby granted"})
     CAF_CHECK(kommander::test::read_file(directory / "copyright").find(part) != std::string::npos);
 }

@@ -6,7 +6,7 @@ chart=$checkout/examples/server/deploy/chart
 install_packages
 
 boot 9 # the operator's machine
-on 9 "namespace=books; $(block kubernetes-certificates examples/server/handbook/kubernetes.md)"
+on 9 "namespace=books; $(block kubernetes-certificates docs/operations/kubernetes.md)"
 files=$work/n9/root/root/ledger
 
 arguments=$(sed -n 's/^ *- \(--.*\)/\1/p' "$chart/templates/statefulset.yaml")

@@ -196,7 +196,7 @@ complaints check_reachability(const source_tree& tree) {
 complaints check_page_sizes(const source_tree& tree) {
   complaints out;
   for (const auto& [path, text] : tree)
-    if (is_page(path) && path != ".github/CHANGELOG.md" && written_bytes(text) > page_bytes_max)
+    if (is_page(path) && path != "docs/CHANGELOG.md" && written_bytes(text) > page_bytes_max)
       out.push_back(path + " has " + std::to_string(written_bytes(text)) + " bytes; at most "
                     + std::to_string(page_bytes_max) + ", so give each subject a page");
   if (auto lines = lines_of(tree.at(front_page)).size(); lines > front_page_lines_max)
@@ -207,7 +207,7 @@ complaints check_page_sizes(const source_tree& tree) {
 
 complaints check_quoted_errors(const source_tree& tree) {
   static const std::regex quote{"`([^`]+)`"};
-  const std::string page = "examples/guide/faq.md";
+  const std::string page = "docs/guide/faq.md";
   auto files = code_of_product(tree);
   complaints out;
   for (const auto& line : prose_of(tree.at(page))) {

@@ -23,7 +23,7 @@ complaints check_reachability(const source_tree& tree);
 /// README.md also has at most 150 lines.
 complaints check_page_sizes(const source_tree& tree);
 
-/// Each text in backticks in the first column of examples/guide/faq.md occurs in one source file of the product,
+/// Each text in backticks in the first column of docs/guide/faq.md occurs in one source file of the product,
 /// outside its comments. "…" stands for a value. Texts of other programs stand in a later column, and are not checked.
 complaints check_quoted_errors(const source_tree& tree);
 

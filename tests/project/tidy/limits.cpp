@@ -11,7 +11,7 @@ namespace tidy {
 
 namespace {
 
-constexpr const char* limits_directory = "include/reference/limits/";
+constexpr const char* limits_directory = "docs/reference/limits/";
 
 std::vector<std::string> split_at(const std::string& text, char separator) {
   std::vector<std::string> parts;

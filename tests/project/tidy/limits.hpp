@@ -1,4 +1,4 @@
-/// Checks that the pages in include/reference/limits/ agree with the settings and the tests.
+/// Checks that the pages in docs/reference/limits/ agree with the settings and the tests.
 #pragma once
 
 #include "tests/project/tidy/rules.hpp"

@@ -366,7 +366,7 @@ complaints check_caf_internals(const source_tree& tree) {
                              "->enqueue(", "mailbox()", "mailbox_element", "new_request_id", "caf::resumable", "getf(",
                              "abstract_actor", "execution_context"})
       if (text.find(word) != std::string::npos)
-        out.push_back(path + " uses " + word + ", which is private to CAF; see actors/caf/README.md");
+        out.push_back(path + " uses " + word + ", which is private to CAF; see docs/internals/caf.md");
   }
   return out;
 }

@@ -14,8 +14,8 @@ using source_tree = std::map<std::string, std::string>;
 /// Each one is a sentence with the place, the problem and the remedy.
 using complaints = std::vector<std::string>;
 
-inline constexpr std::array project_directories{"include",  "actors", "wal", "net",    "tests",
-                                                "examples", "cmake",  ".ci", ".github"};
+inline constexpr std::array project_directories{"docs",  "include",  "actors", "wal", "net",
+                                                "tests", "examples", "cmake",  ".ci", ".github"};
 
 /// Reads all C++ files, scripts and build files of the project's directories.
 source_tree read_sources(const std::string& root);
@@ -40,8 +40,8 @@ complaints check_function_lengths(const source_tree& tree);
 complaints check_words(const source_tree& tree);
 
 /// The pages with generated tables of settings. True: the page has the advanced ones.
-inline const std::map<std::string, bool> pages_of_settings{{"include/reference/settings.md", false},
-                                                           {"include/reference/advanced-settings.md", true}};
+inline const std::map<std::string, bool> pages_of_settings{{"docs/reference/settings.md", false},
+                                                           {"docs/reference/advanced-settings.md", true}};
 
 /// Returns such a page with the tables that the library yields.
 std::string with_settings(const std::string& reference, bool advanced);

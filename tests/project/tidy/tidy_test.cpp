@@ -168,15 +168,15 @@ CAF_TEST(a missing setting is found) {
     changed.at(path).insert(tree.at(path).find(before), text);
     return check_settings(changed);
   };
-  expect_one(with("include/reference/settings.md", "| `port`", "!"), "another table of settings");
-  expect_one(with("include/reference/advanced-settings.md", "| `wal_readers`", "!"), "another table of settings");
+  expect_one(with("docs/reference/settings.md", "| `port`", "!"), "another table of settings");
+  expect_one(with("docs/reference/advanced-settings.md", "| `wal_readers`", "!"), "another table of settings");
   for (const auto* member : {"  std::uint16_t port", "  bool enable_pre_vote", "  auth_mode mode"})
     expect_one(with("include/kommander/config.hpp", member, "  int new_setting = 0;\n"), "new_setting");
 }
 
 CAF_TEST(a limit without its test or with another default is found) {
   auto tree = project();
-  auto& page = tree.at("include/reference/limits/proposals.md");
+  auto& page = tree.at("docs/reference/limits/proposals.md");
   const auto complete = page;
   page = complete + "| a limit | 1 | a rejection | a remedy | `tidy: no such test` |\n";
   expect_one(check_tests_of_limits(tree), "no such test");
@@ -213,7 +213,7 @@ CAF_TEST(a missing page in a comment or an error text is found) {
 
 CAF_TEST(a quoted error that no source of the product has is found) {
   auto with = [](const std::string& cell) {
-    return check_quoted_errors({{"examples/guide/faq.md", "`prose`\n| " + cell + " | `remedy` |\n"},
+    return check_quoted_errors({{"docs/guide/faq.md", "`prose`\n| " + cell + " | `remedy` |\n"},
                                 {"wal/a.cpp", "f(\"the log \"\n  \"of \" + name + \" is full\"); // a comment\n"},
                                 {"cmake/b.cmake.in", "message(\"no CAF\")\n"},
                                 {"tests/c.cpp", "f(\"only a test\");\n"}});

@@ -1,4 +1,4 @@
-/// Ownership of keys in a partition, derived from the steps in its log: see actors/coordinator/split_merge/protocol.md.
+/// Ownership of keys in a partition, derived from the steps in its log: see docs/internals/split-and-merge.md.
 /// The code is independent of actors/replicated/ownership.cpp.
 #pragma once
 

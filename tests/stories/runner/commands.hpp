@@ -1,4 +1,4 @@
-/// Commands of stories; see tests/stories/README.md. Free of CAF.
+/// Commands of stories; see docs/internals/stories.md. Free of CAF.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-/// Checks a history of the mixed workload against the guarantees in include/reference/durable-actors.md.
+/// Checks a history of the mixed workload against the guarantees in docs/reference/durable-actors.md.
 #pragma once
 
 #include "tests/support/mix/history.hpp"

@@ -65,7 +65,7 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
 }
 
 CAF_TEST(the reference has the retry of each status that the library sends) {
-  auto page = test::read_file(KOMMANDER_SOURCE_DIR "/include/reference/statuses.md");
+  auto page = test::read_file(KOMMANDER_SOURCE_DIR "/docs/reference/statuses.md");
   auto unsent = page.substr(page.find("The library does not send"));
   for (auto number = 0; number < 256; ++number)
     if (auto code = static_cast<status>(number); is_valid(code)) {

@@ -365,8 +365,8 @@ CAF_TEST(the election of a partition that a split fills is not a problem) {
 
 CAF_TEST(the page of the findings has each code with its severity) {
   std::ostringstream page;
-  page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/findings.md"}.rdbuf();
-  page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/durable-operations.md"}.rdbuf();
+  page << std::ifstream{KOMMANDER_SOURCE_DIR "/docs/reference/findings.md"}.rdbuf();
+  page << std::ifstream{KOMMANDER_SOURCE_DIR "/docs/reference/durable-operations.md"}.rdbuf();
   for (std::size_t i = 0; i < finding_codes; ++i) {
     auto code = static_cast<finding_code>(i);
     auto row = "| `" + std::string{to_string(code)} + "` | " + std::string{to_string(severity_of(code))} + " |";

@@ -12,7 +12,7 @@ kommander_tests(durable SOURCES asks_test.cpp effects_test.cpp batcher_test.cpp 
                 LINK durable_bank kommander kommander_allocation)
 
 # kit_test.cpp runs the examples of this page.
-set(kit_page "${PROJECT_SOURCE_DIR}/include/reference/durable-testing.md")
+set(kit_page "${PROJECT_SOURCE_DIR}/docs/reference/durable-testing.md")
 set(kit_code "${CMAKE_CURRENT_BINARY_DIR}/durable_testing.inc")
 add_custom_command(
   OUTPUT "${kit_code}"

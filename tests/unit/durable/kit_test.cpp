@@ -1,4 +1,4 @@
-/// The kit for durable actors, and the examples of include/reference/durable-testing.md.
+/// The kit for durable actors, and the examples of docs/reference/durable-testing.md.
 #define CAF_SUITE durable_kit
 
 #include "tests/unit/durable/probe.hpp"

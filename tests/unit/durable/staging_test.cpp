@@ -1,4 +1,4 @@
-/// The rules of actors/durable/staging.md, each with the sequence that would go wrong without it.
+/// The rules of docs/internals/durable-staging.md, each with the sequence that would go wrong without it.
 #define CAF_SUITE durable_staging
 
 #include "actors/durable/admin/queries.hpp"

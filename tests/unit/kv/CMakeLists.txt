@@ -1,4 +1,4 @@
-set(page "${PROJECT_SOURCE_DIR}/include/reference/kv.md")
+set(page "${PROJECT_SOURCE_DIR}/docs/reference/kv.md")
 set(code "${CMAKE_CURRENT_BINARY_DIR}/kv_readme.inc")
 add_custom_command(
   OUTPUT "${code}"

@@ -1,4 +1,4 @@
-/// The code of include/reference/kv.md, on three nodes with a failover.
+/// The code of docs/reference/kv.md, on three nodes with a failover.
 #define CAF_SUITE kv_readme
 
 #include "tests/support/eventually.hpp"

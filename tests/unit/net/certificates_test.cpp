@@ -1,4 +1,4 @@
-// Runs the commands of net/tls.md that make certificates, and uses the results.
+// Runs the commands of docs/operations/tls.md that make certificates, and uses the results.
 #define CAF_SUITE net_tls
 #include <caf/test/unit_test.hpp>
 
@@ -22,14 +22,14 @@ std::string read_text(const std::string& path) {
   return out.str();
 }
 
-/// Returns the block of commands with this name in net/tls.md.
+/// Returns the block of commands with this name in docs/operations/tls.md.
 std::string commands(const std::string& name) {
-  auto text = read_text(KOMMANDER_SOURCE_DIR "/net/tls.md");
+  auto text = read_text(KOMMANDER_SOURCE_DIR "/docs/operations/tls.md");
   auto mark = "\n```sh " + name + "\n";
   auto begin = text.find(mark);
   auto end = text.find("\n```\n", begin == std::string::npos ? begin : begin + mark.size());
   if (begin == std::string::npos || end == std::string::npos)
-    throw std::runtime_error{"net/tls.md has no commands called " + name};
+    throw std::runtime_error{"docs/operations/tls.md has no commands called " + name};
   return text.substr(begin + mark.size(), end + 1 - begin - mark.size());
 }
 

@@ -1,4 +1,4 @@
-# See ../../handbook/kubernetes.md. The release name is the name of the StatefulSet.
+# See docs/operations/kubernetes.md. The release name is the name of the StatefulSet.
 
 # Required. Its entry point is kommander-server, or an application that uses KOMMANDER_MAIN.
 image: ""

@@ -1,4 +1,4 @@
-/// Each setting of CAF works, or the start is rejected with its name. net/caf-settings.md has the same tables.
+/// Each setting of CAF works, or the start is rejected with its name. docs/operations/caf-settings.md has the same tables.
 #define CAF_SUITE net_caf_settings
 
 #include <fstream>

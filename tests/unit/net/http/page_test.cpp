@@ -48,7 +48,7 @@ CAF_TEST(the node serves each file of the console unchanged and no other one) {
 }
 
 CAF_TEST(the reference has all metrics) {
-  const std::string path = KOMMANDER_SOURCE_DIR "/include/reference/metrics.md";
+  const std::string path = KOMMANDER_SOURCE_DIR "/docs/reference/metrics.md";
   std::ostringstream text;
   text << std::ifstream{path}.rdbuf();
   auto updated = with_metrics(text.str());
