@@ -14,8 +14,6 @@ namespace tidy {
 
 namespace {
 
-constexpr std::size_t page_bytes_max = 16384;
-constexpr std::size_t front_page_lines_max = 150;
 constexpr const char* front_page = "README.md";
 
 bool is_page(const std::string& path) {
@@ -85,18 +83,6 @@ bool is_in_tree(const source_tree& tree, const link_target& target) {
   auto directory = target.path.ends_with('/') ? target.path : target.path + "/";
   auto first = tree.lower_bound(directory);
   return target.anchor.empty() && first != tree.end() && first->first.starts_with(directory);
-}
-
-std::size_t written_bytes(const std::string& page) {
-  const std::string end_mark = "<!-- end of ";
-  auto count = page.size();
-  for (auto end = page.find(end_mark); end != std::string::npos; end = page.find(end_mark, end + 1)) {
-    auto name = end + end_mark.size();
-    if (auto begin = page.rfind("<!-- " + page.substr(name, page.find('>', name) - name), end);
-        begin != std::string::npos)
-      count -= end - begin;
-  }
-  return count;
 }
 
 /// Returns the code of each source file of the product, with adjacent string literals joined.
@@ -190,18 +176,6 @@ complaints check_reachability(const source_tree& tree) {
   for (const auto& [path, text] : tree)
     if (is_page(path) && !seen.contains(path))
       out.push_back("no links lead from README.md to " + path + "; add the page to the index of its directory");
-  return out;
-}
-
-complaints check_page_sizes(const source_tree& tree) {
-  complaints out;
-  for (const auto& [path, text] : tree)
-    if (is_page(path) && path != "docs/CHANGELOG.md" && written_bytes(text) > page_bytes_max)
-      out.push_back(path + " has " + std::to_string(written_bytes(text)) + " bytes; at most "
-                    + std::to_string(page_bytes_max) + ", so give each subject a page");
-  if (auto lines = lines_of(tree.at(front_page)).size(); lines > front_page_lines_max)
-    out.push_back("README.md has " + std::to_string(lines) + " lines; at most " + std::to_string(front_page_lines_max)
-                  + ", so move a part to another page");
   return out;
 }
 

@@ -1,4 +1,4 @@
-/// Checks of the documents: their links, their sizes, their error texts, and the names of pages in other files.
+/// Checks of the documents: their links, their error texts, and the names of pages in other files.
 #pragma once
 
 #include "tests/project/tidy/rules.hpp"
@@ -17,11 +17,6 @@ complaints check_named_pages(const source_tree& tree);
 
 /// Links lead from README.md to each page.
 complaints check_reachability(const source_tree& tree);
-
-/// A page has at most 16 KiB, without the text from `<!-- name -->` to `<!-- end of name -->`, which a test generates.
-/// The changelog is exempt, because it grows with each release.
-/// README.md also has at most 150 lines.
-complaints check_page_sizes(const source_tree& tree);
 
 /// Each text in backticks in the first column of docs/guide/faq.md occurs in one source file of the product,
 /// outside its comments. "…" stands for a value. Texts of other programs stand in a later column, and are not checked.

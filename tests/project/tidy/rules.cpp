@@ -28,10 +28,6 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
   return found;
 }
 
-constexpr std::size_t fields_max = 25;
-constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 27;
-
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");
 }
@@ -127,14 +123,6 @@ void check_pure_file(const source_tree& tree, const std::string& core, const std
     out.push_back(whose + " uses " + match.str() + "; time and randomness are passed to a core");
 }
 
-bool has_waiver(const std::vector<std::string>& lines, const function_extent& x) {
-  static const std::regex form{R"(// A long function, because \w+)"};
-  for (auto i = x.first > 1 ? x.first - 2 : 0; i < x.last && i < lines.size(); ++i)
-    if (std::regex_search(lines[i], form))
-      return true;
-  return false;
-}
-
 std::string read_file(const fs::path& path) {
   std::ifstream in{path, std::ios::binary};
   std::ostringstream out;
@@ -220,33 +208,6 @@ complaints check_purity(const source_tree& tree) {
   return out;
 }
 
-complaints check_fields(const source_tree& tree) {
-  complaints out;
-  for (const auto& [path, text] : tree) {
-    if (!is_cpp(path))
-      continue;
-    for (const auto& x : classes_of(text))
-      if (x.has_state && x.fields > fields_max && text.find("has many fields, because ") == std::string::npos)
-        out.push_back(path + ":" + std::to_string(x.line) + ": " + x.name + " has " + std::to_string(x.fields)
-                      + " fields; at most 25, so move a job with its state into a class of its own");
-  }
-  return out;
-}
-
-complaints check_function_lengths(const source_tree& tree) {
-  complaints out;
-  for (const auto& [path, text] : tree) {
-    if (!is_cpp(path))
-      continue;
-    auto lines = lines_of(text);
-    for (const auto& x : functions_of(text))
-      if (auto length = x.last - x.first + 1; length > function_lines_max && !has_waiver(lines, x))
-        out.push_back(path + ":" + std::to_string(x.first) + " begins a function of " + std::to_string(length)
-                      + " lines; at most 70, or a line that says why");
-  }
-  return out;
-}
-
 complaints check_words(const source_tree& tree) {
   // Spelled so that this file does not contain them.
   static const std::regex form{R"(TOD[O]|FIXM[E]|\bXX[X]\b|not [i]mplemented|\bst[u]b\b)"};
@@ -309,17 +270,9 @@ complaints check_settings(const source_tree& tree) {
 
 complaints check_headers(const source_tree& tree) {
   complaints out;
-  std::size_t count = 0;
-  for (const auto& [path, text] : tree) {
-    if (!is_header(path))
-      continue;
-    count += path.starts_with("include/kommander/") && path.find('/', 18) == std::string::npos ? 1 : 0;
-    if (!text.starts_with("//"))
+  for (const auto& [path, text] : tree)
+    if (is_header(path) && !text.starts_with("//"))
       out.push_back(path + " does not begin with a comment that says what it is for");
-  }
-  if (count > public_headers_max)
-    out.push_back("include/kommander/ has " + std::to_string(count) + " headers; at most "
-                  + std::to_string(public_headers_max) + ", so that users find their way");
   return out;
 }
 

@@ -30,12 +30,6 @@ complaints check_cycles(const source_tree& tree);
 /// Cores, and all that they include, know no CAF, thread, clock, random source, file or socket.
 complaints check_purity(const source_tree& tree);
 
-/// No class has more than 25 fields, unless its comment says that it "has many fields, because …".
-complaints check_fields(const source_tree& tree);
-
-/// No function is longer than 70 lines, unless a line in or right above it says `// A long function, because <reason>`.
-complaints check_function_lengths(const source_tree& tree);
-
 /// No text is marked as unfinished.
 complaints check_words(const source_tree& tree);
 
@@ -49,7 +43,7 @@ std::string with_settings(const std::string& reference, bool advanced);
 /// The reference has this table, and the table has all members of `raft_config`.
 complaints check_settings(const source_tree& tree);
 
-/// Applications include at most 25 headers, without those in testing/. Each header begins with a comment on its purpose.
+/// Each header begins with a comment on its purpose.
 complaints check_headers(const source_tree& tree);
 
 /// Only the files of a generation of CAF use its spellings, or ask for its version.

@@ -1,4 +1,4 @@
-/// A rough reader of C++: enough to find includes and the extent of functions, without a compiler.
+/// A rough reader of C++: enough to find includes and comments, without a compiler.
 #pragma once
 
 #include <string>
@@ -19,24 +19,5 @@ struct include_line {
 };
 
 std::vector<include_line> includes_of(const std::string& text);
-
-/// A function's lines, numbered from 1: from its declaration to its closing brace.
-struct function_extent {
-  std::size_t first = 0;
-  std::size_t last = 0;
-};
-
-/// All functions (and test cases) of a file; lambdas count to the function around them.
-std::vector<function_extent> functions_of(const std::string& text);
-
-struct class_extent {
-  std::string name;
-  std::size_t line = 0; ///< Line of its opening brace, from 1.
-  std::size_t fields = 0;
-  bool has_state = false; ///< True for a `class`. False for a `struct`, which is a record of values.
-};
-
-/// All classes and structs of a file, with the number of their own fields.
-std::vector<class_extent> classes_of(const std::string& text);
 
 } // namespace tidy

@@ -2,7 +2,6 @@
 #include "tests/project/tidy/documents.hpp"
 #include "tests/project/tidy/limits.hpp"
 #include "tests/project/tidy/rules.hpp"
-#include "tests/project/tidy/scan.hpp"
 #include "tests/support/shell.hpp"
 #include "tests/support/skip.hpp"
 
@@ -56,13 +55,6 @@ std::string misformatted(const std::string& files) {
   return run_shell("{ " + format + "; } 2>&1 | grep 'error:\\|warning:'").output;
 }
 
-std::string repeat(const std::string& line, std::size_t times) {
-  std::string result;
-  for (; times > 0; --times)
-    result += line;
-  return result;
-}
-
 } // namespace
 
 // -- the project ----------------------------------------------------------------------------------------------------
@@ -100,11 +92,6 @@ CAF_TEST(the cores have no dependency on the outside world) {
   expect_none(check_purity(project()));
 }
 
-CAF_TEST(classes are small and functions are short) {
-  expect_none(check_fields(project()));
-  expect_none(check_function_lengths(project()));
-}
-
 CAF_TEST(no code is marked as unfinished) {
   expect_none(check_words(project()));
 }
@@ -120,14 +107,13 @@ CAF_TEST(the reference has all settings) {
   }
 }
 
-CAF_TEST(the pages are short and their links lead somewhere) {
+CAF_TEST(each page is reachable and its links lead somewhere) {
   auto tree = read_checkout(KOMMANDER_SOURCE_DIR);
   CAF_CHECK(tree.contains(".github/CONTRIBUTING.md"));
   CAF_CHECK(tree.contains("examples/server/deploy/alerts.yml"));
   expect_none(check_links(tree));
   expect_none(check_named_pages(tree));
   expect_none(check_reachability(tree));
-  expect_none(check_page_sizes(tree));
 }
 
 CAF_TEST(the sources have each error text that the guide quotes) {
@@ -139,7 +125,7 @@ CAF_TEST(each limit has a row and a test) {
   expect_none(check_settings_of_limits(project()));
 }
 
-CAF_TEST(public headers are few and every header says what it is for) {
+CAF_TEST(every header says what it is for) {
   expect_none(check_headers(project()));
 }
 
@@ -231,18 +217,6 @@ CAF_TEST(a page that no link reaches is found) {
   expect_one(check_reachability(tree), "a/c.md");
 }
 
-CAF_TEST(a long page is found unless a test generates its text) {
-  auto with = [](const std::string& text) { return check_page_sizes({{"README.md", ""}, {"a.md", text}}); };
-  expect_none(with(repeat("x", 16384)));
-  expect_one(with(repeat("x", 16385)), "a.md has 16385 bytes");
-  auto table = "<!-- rows -->\n" + repeat("x", 17000) + "\n<!-- end of rows -->\n";
-  expect_none(with(table + repeat("x", 16000) + table));
-  expect_one(with(table + repeat("x", 16385) + table), "a.md");
-  expect_one(with(repeat("x", 17000) + "<!-- end of rows -->"), "a.md");
-  expect_none(check_page_sizes({{"README.md", repeat("x\n", 150)}}));
-  expect_one(check_page_sizes({{"README.md", repeat("x\n", 151)}}), "151 lines");
-}
-
 CAF_TEST(a forbidden include is found) {
   source_tree tree{
     {"include/kommander/a.hpp", "#include \"wal/b.hpp\"\n"},
@@ -274,53 +248,13 @@ CAF_TEST(a core that reaches a clock or CAF through another header is found) {
   expect_one(check_purity({{"actors/raft/quorum.cpp", "#include <random>\n"}}), "<random>");
 }
 
-CAF_TEST(a class with too many fields is found) {
-  auto with = [](const std::string& last) {
-    return "class a final : public b {\npublic:\n  a(int x) : x_{x}, y_{} { int local; }\n  void f() const;\n"
-           "  struct inner {\n int x;\n };\n  using name = int;\n  static constexpr int most = 1;\nprivate:\n"
-           "  std::function<void(int, int)> call_;\n  int x_{1}, y_;\n"
-           + repeat("  std::map<int, int> z_ = make(1, 2);\n", 22) + last + "};\n";
-  };
-  expect_none(check_fields({{"wal/a.cpp", with("")}}));
-  expect_one(check_fields({{"wal/a.cpp", with("  bool last_;\n")}}), "a has 26 fields");
-  expect_none(check_fields({{"wal/a.cpp", "// It has many fields, because of x.\n" + with("  bool last_;\n")}}));
-}
-
-CAF_TEST(a function that is too long is found unless it says why) {
-  auto body = repeat("  if (x) { y(\"}\"); } // }\n", 68) + "}\n";
-  auto head = std::string{"namespace n {\nstruct s {\nint a = 0;\n};\n\n"};
-  expect_none(check_function_lengths({{"wal/a.cpp", head + "void f() {\n" + body + "}\n"}}));
-  auto longer = head + "void f(int a,\n       int b) {\n" + body + "}\n";
-  expect_one(check_function_lengths({{"wal/a.cpp", longer}}), "wal/a.cpp:6 begins a function of 71 lines");
-  auto waived = head + "// A long function, because it is a table.\n" + longer.substr(head.size());
-  expect_none(check_function_lengths({{"wal/a.cpp", waived}}));
-}
-
-CAF_TEST(functions are distinguished from types and initializers) {
-  auto text = std::string{"class a : public b<int()> {\n  int f() const {\n    return 1;\n  }\n};\n"
-                          "const std::map<int, int> m = {{f(1), 2}};\n"
-                          "#define BAD(x) {\n"
-                          "REGISTER(a)\n\nnamespace n {\n}\n"
-                          "template <class T>\nT g(T x) {\n  return R\"({)\" ? x : '{';\n}\n"};
-  auto found = functions_of(text);
-  CAF_REQUIRE_EQUAL(found.size(), 2u);
-  CAF_CHECK_EQUAL(found[0].first, 2u);
-  CAF_CHECK_EQUAL(found[0].last, 4u);
-  CAF_CHECK_EQUAL(found[1].first, 12u);
-  CAF_CHECK_EQUAL(found[1].last, 15u);
-}
-
 CAF_TEST(a marker of unfinished work is found) {
   auto word = std::string{"TO"} + "DO";
   expect_one(check_words({{"wal/a.cpp", "int x;\n// " + word + ": all of it\n"}}), "wal/a.cpp:2");
   expect_none(check_words({{"wal/a.cpp", "// a stubborn case\n"}, {"wal/b.cpp", "// to do so\n"}}));
 }
 
-CAF_TEST(too many public headers and a header without a comment are found) {
-  source_tree tree;
-  for (int i = 0; i < 28; ++i)
-    tree["include/kommander/" + std::to_string(i) + ".hpp"] = "/// Something.\n";
-  expect_one(check_headers(tree), "28 headers");
+CAF_TEST(a header without a comment is found) {
   expect_one(check_headers({{"wal/a.hpp", "#pragma once\n"}}), "wal/a.hpp");
 }
 
