@@ -21,12 +21,17 @@ DURABLE = {"spread": "updates, 10,000 actors", "wide": "updates, 2,000,000 actor
            "transfers-3": "transfers between three partitions", "smallbank": "SmallBank transactions",
            "smallbank-3": "the same on three partitions", "inserts": "inserts with three indexes",
            "pages": "index queries, 32 in flight"}
-# These are only in the table.
-MORE_DURABLE = ["smallbank-hot", "smallbank-hot-3", "spread-8", "transfers-8", "spread-64", "transfers-64", "single-read",
-                "batched", "hop", "http"]
+# The rows of MORE_DURABLE and MORE_STORE are in the tables, but not in the chart.
+MORE_DURABLE = {"smallbank-hot": "contended SmallBank", "smallbank-hot-3": "the same on three partitions",
+                "spread-8": "updates, 8 partitions", "transfers-8": "transfers between 8 partitions",
+                "spread-64": "updates, 64 partitions", "transfers-64": "transfers between 64 partitions",
+                "single-read": "one read at a time", "batched": "updates, 64 per SQL statement",
+                "hop": "one message between leaders, 20 ms round trip", "http": "updates over HTTP"}
 STORE = {"put-1": "one put at a time", "put-256": "put, 256 in flight", "get-64": "linearizable get, 64 in flight",
          "http-put-256": "put over HTTP, 256 connections", "far-16": "put, 20 ms round trip, 16 in flight",
          "far-256": "the same, 256 in flight", "partitions-1000": "put, 1,000 partitions, 256 in flight"}
+MORE_STORE = {"https-put-64": "put over HTTPS, 64 connections", "put-64k": "put of 64 KiB, 16 in flight",
+              "put-1m": "put of 1 MiB, 16 in flight"}
 LOG = {"single": "one entry at a time", "busy": "64 in flight", "saturated": "256 in flight",
        "large": "256 in flight, 1 KiB", "partitions": "64 partitions, 256 in flight"}
 FAILOVER = {"killed": "the leader's process dies", "killed_quiesced": "the same, in an idle partition",
@@ -119,22 +124,22 @@ def cell(*fields, unit="", scale=1):
     return lambda line: " / ".join(rounded(line[x] * scale) for x in fields) + unit if fields[0] in line else ""
 
 
-LATENCY = cell("p50_microseconds", "p99_microseconds", scale=0.001)
-LATENESS = cell(*(f"timer_late_{x}_milliseconds" for x in ("p50", "p99", "max")))
-RATES = {"row": lambda line: f"`{line['row']}`", "Kommander": cell("per_second", unit="/s"),
-         "PostgreSQL": cell("postgres_per_second", unit="/s"), "ratio": cell("ratio"), "goal": cell("goal_ratio"),
-         "latency, ms": LATENCY, "timer lateness, ms": LATENESS, "backlog": cell("backlog_max"),
-         "CPU, µs": cell("cpu_microseconds_each")}
-OVERLOAD = {"until": cell("until_second", unit=" s"), "accepted": cell("accepted_per_second", unit="/s"), "latency, ms": LATENCY,
-            "rejected": cell("rejected_per_second", unit="/s"),
-            "after, ms": cell("rejected_p50_microseconds", "rejected_p99_microseconds", scale=0.001),
-            "unknown": cell("unknown_outcomes"), "timer lateness, ms": LATENESS, "backlog": cell("backlog_max"),
-            "MiB": cell("largest_resident_mebibytes"), "partitions": cell("partitions")}
+def rate(field):
+    return cell(field, unit="/s")
 
 
-def with_table(page, name, columns, lines):
-    rows = [columns, ["---"] * len(columns), *([show(line) for show in columns.values()] for line in lines)]
-    table = "".join(f"| {' | '.join(row)} |\n" for row in rows) if lines else "No run is recorded.\n"
+DURABLE_COLUMNS = {OWN: rate("per_second"), "PostgreSQL": rate("postgres_per_second"),
+                   "Kommander's p50 / p99, ms": cell("p50_microseconds", "p99_microseconds", scale=0.001)}
+STORE_COLUMNS = {OWN: rate("per_second"), "etcd": rate("etcd_per_second")}
+LOG_COLUMNS = {system: rate(system) for system in (OWN, "NuRaft", "braft")}
+
+
+def with_table(page, name, labels, columns, results):
+    """Replaces the table `name` of the page. `labels` and `results` are both keyed by the names of the rows."""
+    rows = [["row", "load", *columns], ["---"] * (2 + len(columns))]
+    rows += [[f"`{row}`", label, *(show(results[row]) for show in columns.values())]
+             for row, label in labels.items() if row in results]
+    table = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     return re.sub(f"(<!-- chart.py: {name} -->).*?(<!-- end -->)", rf"\1\n\n{table}\n\2", page, flags=re.S)
 
 
@@ -146,10 +151,12 @@ def main():
     results = [x for x in parse((HERE / "results.jsonl").read_text("utf-8").splitlines()) if key_of(x) not in replaced] + fresh
     (HERE / "results.jsonl").write_text("".join(json.dumps(x, separators=(",", ":")) + "\n" for x in results), "utf-8")
     (HERE / "results.svg").write_text(draw(results), "utf-8")
-    durable = {x["row"]: x for x in results if x["bench"] == "durable"}
+    durable, store = ({x["row"]: x for x in results if x["bench"] == mode} for mode in ("durable", "store"))
+    log = {row: rates for (panel, row), rates in bars_of(results).items() if panel == "cases"}
     page = (HERE / "../../docs/benchmarks.md").read_text("utf-8")
-    page = with_table(page, "rates", RATES, [durable[row] for row in [*DURABLE, *MORE_DURABLE] if row in durable])
-    page = with_table(page, "overload", OVERLOAD, [x for x in results if x.get("row") == "overload-interval"])
+    page = with_table(page, "durable", DURABLE | MORE_DURABLE, DURABLE_COLUMNS, durable)
+    page = with_table(page, "store", STORE | MORE_STORE, STORE_COLUMNS, store)
+    page = with_table(page, "log", LOG, LOG_COLUMNS, log)
     (HERE / "../../docs/benchmarks.md").write_text(page, "utf-8")
 
 
