@@ -1,4 +1,4 @@
-/// The pages for users of Kommander for .NET list each of its names once, and each of our names in them exists.
+/// The page for users of Kommander for .NET lists each of its names once, and each of our names in it exists.
 #include "actors/service/options.hpp"
 #include "examples/server/definition.hpp"
 #include "tests/support/text.hpp"
@@ -21,10 +21,6 @@ using namespace kommander;
 
 namespace {
 
-constexpr const char* first_page = "docs/reference/original-names.md";
-constexpr const char* members_page = "docs/reference/original-iraft.md";
-constexpr const char* settings_page = "docs/reference/original-settings.md";
-
 using texts = std::vector<std::string>;
 
 texts pieces(const std::string& text, char separator) {
@@ -44,12 +40,13 @@ texts quoted_in(const std::string& text) {
   return found_in(text, quoted);
 }
 
-std::string page(const std::string& path) {
-  return test::read_file(KOMMANDER_SOURCE_DIR "/" + path);
+std::string page() {
+  return test::read_file(KOMMANDER_SOURCE_DIR "/docs/reference/original.md");
 }
 
-/// Returns the part of a page from a heading to the next one.
-std::string section(const std::string& text, const std::string& heading) {
+/// Returns the part of the page from a heading to the next one.
+std::string section(const std::string& heading) {
+  auto text = page();
   auto begin = text.find("## " + heading);
   CAF_REQUIRE(begin != std::string::npos);
   return text.substr(begin, text.find("\n## ", begin) - begin);
@@ -139,7 +136,7 @@ texts unknown_names(const std::string& text) {
   return unknown;
 }
 
-/// Checks that the tables in `text` have `count` different names of the original, and that the first page says so.
+/// Checks that the tables in `text` have `count` different names of the original, and that the page says so.
 void check_complete(const std::string& text, std::size_t count, const std::string& kind) {
   std::set<std::string> seen;
   for (const auto& row : mappings_in(text)) {
@@ -150,22 +147,21 @@ void check_complete(const std::string& text, std::size_t count, const std::strin
         CAF_ERROR(name << " has two rows");
   }
   CAF_CHECK_EQUAL(seen.size(), count);
-  CAF_CHECK(test::contains(page(first_page), "[all " + std::to_string(count) + " " + kind + "]"));
+  CAF_CHECK(test::contains(page(), "[all " + std::to_string(count) + " " + kind + "]"));
 }
 
 } // namespace
 
 // The numbers are those of version 1.2.12: different names in IRaft.cs, properties with a setter, and declared options.
-CAF_TEST(the pages have each name of the original once) {
-  check_complete(page(members_page), 77, "members");
-  check_complete(page(settings_page), 98, "settings");
-  check_complete(section(page(first_page), "Security settings"), 11, "security settings");
-  check_complete(section(page(first_page), "Options of the server"), 26, "options");
+CAF_TEST(the page has each name of the original once) {
+  check_complete(section("Members of IRaft"), 77, "members");
+  check_complete(section("Settings of RaftConfiguration"), 98, "settings");
+  check_complete(section("Security settings"), 11, "security settings");
+  check_complete(section("Options of the server"), 26, "options");
 }
 
-CAF_TEST(each of our names in the pages exists) {
-  for (const auto* name : {first_page, members_page, settings_page})
-    CAF_CHECK_EQUAL(unknown_names(page(name)), texts{});
+CAF_TEST(each of our names in the page exists) {
+  CAF_CHECK_EQUAL(unknown_names(page()), texts{});
 }
 
 CAF_TEST(a name that does not exist is found) {
@@ -176,7 +172,7 @@ CAF_TEST(a name that does not exist is found) {
 }
 
 CAF_TEST(the counterpart of a setting is a setting unless it names its type) {
-  auto text = page(settings_page) + section(page(first_page), "Security settings");
+  auto text = section("Settings of RaftConfiguration") + section("Security settings");
   for (const auto& row : mappings_in(text))
     for (const auto& name : row.ours)
       if (!test::contains(name, "::") && std::ranges::count(all_settings(), name, &setting_info::name) == 0)
@@ -185,7 +181,7 @@ CAF_TEST(the counterpart of a setting is a setting unless it names its type) {
 
 CAF_TEST(the server knows each option of the original) {
   CAF_CHECK(test::contains(response_to("--raft-prot=1"), "is not an option"));
-  for (const auto& row : mappings_in(section(page(first_page), "Options of the server")))
+  for (const auto& row : mappings_in(section("Options of the server")))
     for (const auto& option : row.theirs)
       if (test::contains(response_to(option + "=1"), "is not an option"))
         CAF_ERROR("the server does not know " << option);

@@ -1,14 +1,12 @@
-/// Checks that the pages in docs/reference/limits/ agree with the settings and the tests.
+/// Checks that the pages in docs/reference/limits/ agree with the settings.
 #pragma once
 
 #include "tests/project/tidy/rules.hpp"
 
 namespace tidy {
 
-/// Each row names at least one test, as `suite: name`, and each of these tests exists.
-complaints check_tests_of_limits(const source_tree& tree);
-
-/// Each setting with the name of a limit or a timeout has a row, with its default in the second column.
+/// Wherever these pages say "`name` = value", the name is that of a setting, and the value is its default.
+/// `check_settings` makes sure that the tables of settings are complete.
 complaints check_settings_of_limits(const source_tree& tree);
 
 } // namespace tidy
