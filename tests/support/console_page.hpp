@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,9 +18,17 @@ struct shown_command {
 };
 
 /// Returns the commands of the blocks "console". An indented line directly after a command continues it.
-inline std::vector<shown_command> commands_in(const std::string& path) {
+/// With a `section`, only the part of the page under this second-level heading counts.
+inline std::vector<shown_command> commands_in(const std::string& path, const std::string& section = {}) {
   std::vector<shown_command> all;
-  std::istringstream in{read_file(path)};
+  std::string page = read_file(path);
+  if (!section.empty()) {
+    auto begin = page.find("\n## " + section + "\n");
+    if (begin == std::string::npos)
+      throw std::runtime_error{path + " has no section " + section};
+    page = page.substr(begin, page.find("\n## ", begin + 1) - begin);
+  }
+  std::istringstream in{page};
   auto inside = false;
   for (std::string line; std::getline(in, line);)
     if (line.starts_with("```"))

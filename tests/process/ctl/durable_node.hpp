@@ -91,8 +91,8 @@ public:
     return result.status == status && result.says(words);
   }
 
-  void run_commands_of(const std::string& page) const {
-    auto commands = kommander::test::commands_in(KOMMANDER_SOURCE_DIR "/" + page);
+  void run_commands_of(const std::string& page, const std::string& section) const {
+    auto commands = kommander::test::commands_in(KOMMANDER_SOURCE_DIR "/" + page, section);
     CAF_CHECK(commands.size() > 3);
     for (const auto& each : commands)
       if (auto result = shell(each.command); result.status != 0 || !kommander::test::fits(each.output, result.output))

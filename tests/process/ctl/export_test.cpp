@@ -223,9 +223,9 @@ CAF_TEST(the commands of the page give the exact total during transfers) {
           std::ignore = call(from, bank::capture{id, to});
       }
     });
-  const std::string page = "docs/operations/kommanderctl-export.md";
+  const std::string page = "docs/operations/kommanderctl-actors.md";
   auto total = test::blocks_in(read_file(KOMMANDER_SOURCE_DIR "/" + page), "sql").at(0);
-  run_commands_of(page);
+  run_commands_of(page, "Exporting to SQL");
   CAF_CHECK_EQUAL(select("bank.db", total), "20000");
   output_of("kommanderctl backup create - | kommanderctl backup export - piped.db");
   CAF_CHECK_EQUAL(select("piped.db", total), "20000");

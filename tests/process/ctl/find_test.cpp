@@ -78,7 +78,7 @@ CAF_TEST(the commands of the page work) {
   send<order>("18", update{order_phase::delivered, january(1), "42"});
   send<order>("19", update{order_phase::charging, january(2)});
   send<order>("20", update{order_phase::charging, january(9)});
-  run_commands_of("docs/operations/kommanderctl-find.md");
+  run_commands_of("docs/operations/kommanderctl-actors.md", "Finding actors");
 }
 
 CAF_TEST(values of each kind need no quotes and mistakes name their remedy) {

@@ -111,7 +111,7 @@ CAF_TEST(the commands of the page work) {
   if (skipped(test::missing_program("sqlite3")))
     return;
   start_bank();
-  run_commands_of("docs/operations/kommanderctl-send-all.md");
+  run_commands_of("docs/operations/kommanderctl-actors.md", "One message to many actors");
   CAF_CHECK_EQUAL(send<example::bank::account>("ann", example::bank::get_funds{}).available, 505);
 }
 

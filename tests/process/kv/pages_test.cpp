@@ -39,7 +39,7 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
     await_http_ports(servers);
     servers.kill(leader);
     run_page(servers, asked, "docs/reference/kv-http.md");
-    run_page(servers, asked, "docs/operations/kommanderctl-store.md");
+    run_page(servers, asked, "docs/operations/kommanderctl.md");
   });
 }
 

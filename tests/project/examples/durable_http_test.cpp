@@ -464,9 +464,10 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
   for (auto partition : {partition_id{1}, partition_id{2}})
     CAF_REQUIRE(test::eventually([&] { return call(nodes[0].node, transfer_leadership{partition, first}).ok(); }));
   nodes[0].stop_now();
-  for (const auto* page : {"/docs/reference/durable-http.md", "/docs/operations/kommanderctl-actors.md",
-                           "/docs/reference/durable-supervision.md"}) {
-    auto commands = test::commands_in(KOMMANDER_SOURCE_DIR + std::string{page});
+  for (auto commands :
+       {test::commands_in(KOMMANDER_SOURCE_DIR "/docs/reference/durable-http.md"),
+        test::commands_in(KOMMANDER_SOURCE_DIR "/docs/operations/kommanderctl-actors.md", "Inspecting actors"),
+        test::commands_in(KOMMANDER_SOURCE_DIR "/docs/reference/durable-supervision.md")}) {
     std::erase_if(commands, needs_approvals);
     CAF_CHECK(commands.size() > 5);
     for (const auto& each : commands)
