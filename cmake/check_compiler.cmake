@@ -7,16 +7,9 @@ block()
                         "Set CMAKE_CXX_COMPILER to one of these in a new build directory.")
   endif()
 
-  # Clang takes the system's libstdc++, even if a newer GCC is installed elsewhere.
-  try_compile(has_current_library SOURCE_FROM_CONTENT library.cpp [[
-    #include <cstddef>
-    #if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 16
-    #  error "libstdc++ is too old"
-    #endif
-    int main() {}
-  ]] NO_CACHE OUTPUT_VARIABLE output)
-  if(NOT has_current_library AND output MATCHES "too old")
-    message(FATAL_ERROR "${CMAKE_CXX_COMPILER} uses an older libstdc++, but Kommander needs that of GCC 16. "
-                        "\"Toolchain\" in docs/reference/installing.md shows how to select it.")
+  include("${CMAKE_CURRENT_LIST_DIR}/standard_library.cmake")
+  kommander_check_standard_library(problem)
+  if(problem)
+    message(FATAL_ERROR "${problem}")
   endif()
 endblock()

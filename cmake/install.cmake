@@ -95,6 +95,7 @@ function(kommander_install target)
           DESTINATION "${kommander_package_dir}" ${component})
   install(FILES "${generated}/kommanderConfig.cmake" "${generated}/kommanderConfigVersion.cmake"
           "${PROJECT_SOURCE_DIR}/cmake/FindCAF.cmake" "${PROJECT_SOURCE_DIR}/cmake/FindxxHash.cmake"
+          "${PROJECT_SOURCE_DIR}/cmake/standard_library.cmake"
           DESTINATION "${kommander_package_dir}" ${component})
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/net/opentelemetry" DESTINATION "${kommander_package_dir}" ${component})
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/kommander" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"

@@ -20,12 +20,18 @@ case $machine in
   aarch64) platform=linux-aarch64 ;;
   *) die "This machine is $machine, but must be x86_64 or aarch64. Install GCC 16 and CMake 4.4 in another way." ;;
 esac
-apt-get -q update
-DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends binutils ca-certificates libc6-dev
+apt-get -q update || die "apt-get update failed; the lines above say why."
+DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends binutils ca-certificates libc6-dev \
+  || die "apt-get could not install binutils, ca-certificates and libc6-dev; the lines above say why."
 
 # create_environment <directory> <package>
 create_environment() {
-  micromamba create --yes --quiet --root-prefix "$cache" --override-channels --channel conda-forge --prefix "$1" "$2"
+  # With --quiet, micromamba would also hide its errors.
+  micromamba create --yes --root-prefix "$cache" --override-channels --channel conda-forge --prefix "$1" "$2" >"$cache/log" 2>&1 \
+    && return
+  tail -n 20 "$cache/log" >&2
+  die "micromamba could not install $2 from conda-forge into $1; the lines above say why. Check the network, the proxy \
+settings and the free disk space, and run this script again."
 }
 
 cache=$(mktemp -d)

@@ -1,4 +1,4 @@
-// How the scripts treat an old toolchain (cmake/prepare.sh and cmake/check_compiler.cmake).
+// How the scripts in cmake/ and the installed package treat an old toolchain, and a failure to install a new one.
 #define CAF_SUITE toolchain
 #include <caf/test/unit_test.hpp>
 
@@ -48,6 +48,18 @@ struct empty_project {
     return result;
   }
 
+  /// Makes the project an application that looks for the package, which consists only of its first files.
+  void use_package() {
+    std::ofstream{directory / "CMakeLists.txt"} << R"(
+      cmake_minimum_required(VERSION 4.4)
+      project(application LANGUAGES CXX)
+      set(scripts ")" KOMMANDER_SOURCE_DIR R"(/cmake")
+      configure_file("${scripts}/kommanderConfig.cmake.in" package/kommanderConfig.cmake @ONLY)
+      file(COPY "${scripts}/" DESTINATION package FILES_MATCHING PATTERN *.cmake)
+      find_package(kommander REQUIRED PATHS "${PROJECT_BINARY_DIR}/package" NO_DEFAULT_PATH)
+    )";
+  }
+
   temporary_directory directory;
 };
 
@@ -84,6 +96,39 @@ CAF_TEST(CMake rejects an old standard library) {
   auto result = project.configure_with("mixed");
   CAF_CHECK_NOT_EQUAL(result.status, 0);
   CAF_CHECK(result.says("older libstdc++"));
+}
+
+CAF_TEST(the package names GCC 16 to an application with old headers of the standard library) {
+  empty_project project;
+  project.use_package();
+  std::ofstream{project.directory / "cstddef"} << "#define _GLIBCXX_RELEASE 12\n";
+  project.write_script("mixed", "exec g++ -I'" + project.directory.path() + "' \"$@\"");
+  auto result = project.configure_with("mixed");
+  CAF_CHECK_NOT_EQUAL(result.status, 0);
+  CAF_CHECK(result.says("mixed uses an older libstdc++, but Kommander needs that of GCC 16"));
+}
+
+CAF_TEST(the package names GCC 16 to an application that only links an old standard library) {
+  empty_project project;
+  project.use_package();
+  // An empty archive lacks the new symbols, as an old library does.
+  std::ofstream{project.directory / "libstdc++.a"} << "!<arch>\n";
+  project.write_script("mixed", "exec g++ -L'" + project.directory.path() + "' \"$@\"");
+  auto result = project.configure_with("mixed");
+  CAF_CHECK_NOT_EQUAL(result.status, 0);
+  CAF_CHECK(result.says("mixed uses an older libstdc++, but Kommander needs that of GCC 16"));
+}
+
+CAF_TEST(a failed download of the toolchain shows its cause and the package) {
+  empty_project project; // with these scripts in PATH, nothing on this machine changes
+  project.write_script("id", "echo 0");
+  project.write_script("uname", "echo x86_64");
+  project.write_script("apt-get", "true");
+  project.write_script("micromamba", "case $* in *--quiet*) ;; *) echo the download broke off ;; esac; exit 1");
+  auto result = project.run("sh '" KOMMANDER_SOURCE_DIR "/cmake/install_toolchain.sh'");
+  CAF_CHECK_NOT_EQUAL(result.status, 0);
+  CAF_CHECK(result.says("the download broke off"));
+  CAF_CHECK(result.says("could not install gxx_impl_linux-64=16 from conda-forge"));
 }
 
 CAF_TEST(a build directory changes to a new compiler and keeps its preset) {
