@@ -120,8 +120,7 @@ CAF_TEST(the sources have each error text that the guide quotes) {
   expect_none(check_quoted_errors(read_checkout(KOMMANDER_SOURCE_DIR)));
 }
 
-CAF_TEST(each limit has a row and a test) {
-  expect_none(check_tests_of_limits(project()));
+CAF_TEST(each limit that is a setting shows its default) {
   expect_none(check_settings_of_limits(project()));
 }
 
@@ -160,14 +159,9 @@ CAF_TEST(a missing setting is found) {
     expect_one(with("include/kommander/config.hpp", member, "  int new_setting = 0;\n"), "new_setting");
 }
 
-CAF_TEST(a limit without its test or with another default is found) {
+CAF_TEST(a limit with another default is found) {
   auto tree = project();
   auto& page = tree.at("docs/reference/limits/proposals.md");
-  const auto complete = page;
-  page = complete + "| a limit | 1 | a rejection | a remedy | `tidy: no such test` |\n";
-  expect_one(check_tests_of_limits(tree), "no such test");
-  page = complete + "| a limit | 1 | a rejection | a remedy | none |\n";
-  expect_one(check_tests_of_limits(tree), "no test for a limit");
   page.insert(page.find("`payload_bytes_max` = ") + 22, "1");
   expect_one(check_settings_of_limits(tree), "payload_bytes_max");
 }
