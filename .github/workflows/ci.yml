@@ -36,6 +36,13 @@ jobs:
       - name: Install what the checkout and the cache need
         run: apt-get -q update && apt-get -q -y install --no-install-recommends bzip2 ca-certificates git zstd
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linter finds the new files in the history
+      - name: Let git read a checkout that belongs to the runner's user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4 # for the linters of JavaScript
+        with:
+          node-version: 26
       - uses: ./.github/actions/toolchain
       - uses: actions/cache@v4
         with:

@@ -25,6 +25,7 @@ failure unreadable_input() {
 /// Keeps the first problem, and ends the parser there.
 class json_checker : public nlohmann::detail::json_sax_acceptor<nlohmann::json> {
 public:
+  // NOLINTBEGIN(bugprone-derived-method-shadowing-base-method): the parser is a template, and calls these directly
   bool start_array(std::size_t) {
     if (names_.size() == depth_max)
       return fail(fmt::format("the JSON has more than {} levels: use a list", depth_max));
@@ -49,6 +50,7 @@ public:
     return names_.back().insert(name).second
            || fail(fmt::format("an object has the name \"{}\" twice: remove one", name.substr(0, 60)));
   }
+  // NOLINTEND(bugprone-derived-method-shadowing-base-method)
 
   bool parse_error(std::size_t, const std::string&, const std::exception& error) {
     std::string_view text = error.what();

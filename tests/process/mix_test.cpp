@@ -102,6 +102,7 @@ cluster_options default_settings() {
 
 CAF_TEST(the guarantees hold when all features meet while leaders are killed and restarted) {
   std::uint64_t rounds = 2;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
   if (const auto* wish = std::getenv("KOMMANDER_MIX_ROUNDS"))
     rounds = std::stoull(wish);
   with_cluster(default_settings(), [rounds](cluster& servers, client& user) {

@@ -131,8 +131,8 @@ struct player {
 
   journal on(const get_journal&) const {
     journal all;
-    for (auto& [position, each] : entries.list(SIZE_MAX))
-      all.push_back(std::move(each));
+    for (const auto& [position, each] : entries.list(SIZE_MAX))
+      all.push_back(each);
     return all;
   }
 
