@@ -4,7 +4,7 @@
 #   sh tests/release.sh            runs all checks
 #   sh tests/release.sh CHECK...   runs only these:
 #
-#   optimized   every suite in the release build, and lintian on all its packages
+#   optimized   every suite in the release build with all seeds and long tests, and lintian on all its packages
 #   sanitize    every suite with ASan and UBSan
 #   races       every suite with TSan
 #   fuzz        an hour of fuzzing
@@ -72,6 +72,7 @@ for check in $checks; do
 done
 
 export KOMMANDER_WERROR=ON
+unset KOMMANDER_SHORT KOMMANDER_FEW_SEEDS # these checks run what CI leaves out
 passed=0
 failed=0
 failed_checks=

@@ -9,6 +9,8 @@
 #   sh tests/run.sh --sanitize ...   with ASan and UBSan; by default the suites labelled "sanitize"
 #   sh tests/run.sh --races ...      with TSan; by default the suites labelled "races"
 #   sh tests/run.sh --caf1 ...       with the CAF 1.x in CAF_ROOT; a plain --all includes this if CAF_ROOT is set
+#   sh tests/run.sh --short ...      as in CI: a fifth of the seeds, and without the long tests of tests/tiers.cmake
+#   sh tests/run.sh --build ...      only installs and builds what the suites need
 #   sh tests/run.sh --list           lists the suites and their labels
 #
 # The last line is "N passed, N failed, N skipped" and counts tests, not suites. The exit status is 0 if nothing failed.
@@ -19,7 +21,7 @@ root=$(cd "$(dirname "$0")/.." && pwd) || exit 1
 . "$root/tests/support/counts.sh"
 
 usage() {
-  sed -n '2,15s/^# \{0,1\}//p' "$0"
+  sed -n '2,17s/^# \{0,1\}//p' "$0"
 }
 
 # explain <log>: what failed in a suite, and the end of its output.
@@ -70,6 +72,7 @@ label=quick
 instrumented=
 generation=
 list_only=
+build_only=
 all=
 named=
 for argument in "$@"; do
@@ -78,6 +81,8 @@ for argument in "$@"; do
     --release | --gcc) kind=${argument#--} ;;
     --sanitize | --races) kind=${argument#--} label=${argument#--} instrumented=yes ;;
     --caf1) generation=-caf1 ;;
+    --short) export KOMMANDER_SHORT=1 KOMMANDER_FEW_SEEDS=1 ;;
+    --build) build_only=yes ;;
     --list) list_only=yes ;;
     --help | -h) usage; exit 0 ;;
     -*) usage >&2; die "Unknown option: $argument" ;;
@@ -110,6 +115,7 @@ done
 install_packages "$(column 5 | tr ',\n' '  ')"
 # shellcheck disable=SC2046  # a list of words
 build "$preset" $(column 4)
+[ -z "$build_only" ] || exit 0
 
 logs="$root/build/$preset/test-logs"
 mkdir -p "$logs"
@@ -125,7 +131,7 @@ else
   ASAN_OPTIONS="$ASAN_OPTIONS:allocator_release_to_os_interval_ms=-1" # returned pages would be faulted in again
   # Recording allocation stacks is slow, so only named suites get them in full. With fewer than 2 frames, ASan reports no leaks.
   [ -n "$named" ] || ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=2"
-  [ -z "$label" ] || export KOMMANDER_FEW_SEEDS=1 # the other builds run all seeds
+  [ -z "$label" ] || export KOMMANDER_FEW_SEEDS=1 # --all and named suites run all seeds
   export UBSAN_OPTIONS="print_stacktrace=1"
   # Instrumented real-time suites saturate the CPUs. A simulation beside them would time out.
   run_suites -L real_time --parallel "$(nproc)"
@@ -147,7 +153,7 @@ if [ "$label" = quick ]; then
   awk '$2 ~ /extended/ { names[$3] = names[$3] " " $1 } END { for (group in names) print group "/:" names[group] }' "$table" \
     | sort | fold -s -w 110 | sed 's/^/  /; /:/!s/^/    /'
 fi
-options=${generation:+--caf1 }
+options=${generation:+--caf1 }${KOMMANDER_SHORT:+--short }
 [ "$kind" = dev ] || options="--$kind $options"
 [ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh ${options}NAME"
 if [ -n "$second_caf" ]; then

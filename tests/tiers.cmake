@@ -18,17 +18,40 @@ set(slow_suites
     damage_matrix durable_bugs identity_sim kv_histories store_history coordinator_sim roster_sim
     net_flood net_replay net_caf_settings net_following durable_orders net_tls wal_sqlite wal_damage cluster_following kv_watch)
 
-# Suites with actors that `run.sh --sanitize` and `--races` select: see README.md.
-set(sanitize_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
-    blocking_pool cluster_report_threads durable_handles wal_scheduler process_crash process_split)
-set(races_suites ${sanitize_suites} log net_middleman net_link net_client net_secret net_tls_sockets process_members
-    process_backup ctl_send_all)
+# Tests that `run.sh --short`, and therefore CI, leaves to release.sh. Each suite keeps cheaper tests of the same kind.
+set(long_tests_of_subproject # it compiles the library a second time
+    "a fetched library without its optional parts runs three nodes and names the option of each missing part")
+set(long_tests_of_durable_bugs # each tries seed after seed until it meets its bug
+    "the bank finds receipts that a split has not copied"
+    "the bank finds a receipt of a message that is dropped early"
+    "the bank finds inherited staging rows that are not spilled"
+    "the bank finds a receipt check that ignores staged messages"
+    "the bank finds a staged receipt that is ignored"
+    "the bank finds a staged message that overtakes a stored one"
+    "the bank finds a copy of a staging row that ignores its lower bound"
+    "the bank finds a receipt of a batch that is dropped early"
+    "the bank finds a host that outlives its generation"
+    "a backup finds a message with an earlier time than its cause"
+    "a backup finds a message that is removed before it is handled"
+    "the orders find bugs in effects and waits"
+    "the model finds bugs in indexes and queries"
+    "the histories show bugs in transactions"
+    "the mixed workload finds bugs where features meet"
+    "tests find bugs in unique keys")
+
+# Suites with actors that `run.sh --sanitize` and `--races` select: see README.md. CI runs the second list, so that list avoids
+# test-process, which needs most of the examples built again. ctl_send_all runs whole servers.
+set(threaded_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
+    blocking_pool cluster_report_threads durable_handles wal_scheduler)
+set(sanitize_suites ${threaded_suites} process_crash process_split)
+set(races_suites ${threaded_suites} log net_middleman net_link net_client net_secret net_tls_sockets ctl_send_all)
 
 # Debian packages that run.sh installs only for these suites.
 set(packages_of_alerts prometheus)
 set(packages_of_ctl_export sqlite3)
 set(packages_of_ctl_send_all sqlite3)
 set(packages_of_headers doxygen)
+set(packages_of_lint clang-tidy-22 git python3)
 set(packages_of_manual mkdocs mkdocs-material python3-markdown-it)
 set(packages_of_models spin)
 set(packages_of_packages adduser lintian prometheus)
@@ -74,6 +97,10 @@ function(kommander_add_suite suite kind target)
   add_test(NAME ${suite} COMMAND sh "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/support/run_suite.sh"
                                  "${PROJECT_BINARY_DIR}/test-logs/${suite}" ${slot} ${ARGN})
   set_tests_properties(${suite} PROPERTIES LABELS "${labels}" COST ${cost} RESOURCE_GROUPS ${slot}:1)
+  if(long_tests_of_${suite})
+    list(JOIN long_tests_of_${suite} "|" long_tests)
+    set_property(TEST ${suite} PROPERTY ENVIRONMENT_MODIFICATION "KOMMANDER_LONG_TESTS=set:${long_tests}")
+  endif()
   string(REPLACE ";" "," line "${suite} ${labels} ${directory} ${target} ${packages_of_${suite}}")
   set_property(GLOBAL APPEND_STRING PROPERTY kommander_suites "${line}\n")
 endfunction()
@@ -82,7 +109,7 @@ endfunction()
 function(kommander_write_suites)
   get_property(lines GLOBAL PROPERTY kommander_suites)
   file(WRITE "${PROJECT_BINARY_DIR}/suites.txt" "${lines}")
-  foreach(suite IN LISTS quick_suites slow_suites races_suites)
+  foreach(suite IN LISTS quick_suites slow_suites sanitize_suites races_suites)
     # A renamed suite must not drop out of its list unnoticed. Without the server, many suites do not exist.
     if(TARGET kommander-server AND NOT lines MATCHES "(^|\n)${suite} ")
       message(WARNING "tests/tiers.cmake lists the suite ${suite}, which does not exist. Rename or remove it there.")

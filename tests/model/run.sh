@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks the models exhaustively: run.sh [bootstrap | disks | split | processor | messages | staging | transactions]. Default: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
-# found.
+# found. With KOMMANDER_SHORT, only the first configuration of each model and every fifth seeded bug are checked.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
@@ -9,6 +9,8 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 compiler_options="-O2 -DCOLLAPSE"
 sizes="-m1000000 -w24"
+checked_models=" "
+bug_number=0
 
 search() { # model, options
   model=$1
@@ -27,6 +29,8 @@ search() { # model, options
 check() { # name, model, options
   name=$1
   shift
+  case $checked_models in *" $1 "*) [ -z "${KOMMANDER_SHORT:-}" ] || return 0 ;; esac
+  checked_models="$checked_models$1 "
   search "$@"
   sed -n "s/.*errors: \([0-9]*\).*/$name: errors \1/p; s/^ *\([0-9.e+]*\) states, stored.*/$name: states \1/p" pan.log
   if grep -qi "errors: [1-9]\|search not completed\|out of memory\|max search depth too small" pan.log; then
@@ -42,6 +46,8 @@ check() { # name, model, options
 check_fails() { # name, model, options
   name=$1
   shift
+  bug_number=$((bug_number + 1))
+  [ -z "${KOMMANDER_SHORT:-}" ] || [ $((bug_number % 5)) -eq 1 ] || return 0
   search "$@"
   grep -q "errors: [1-9]" pan.log || { echo "$name: not found"; exit 1; }
   echo "$name: found"

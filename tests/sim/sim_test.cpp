@@ -11,6 +11,7 @@
 
 #include "tests/sim/cluster.hpp"
 #include "tests/sim/workers.hpp"
+#include "tests/support/seeds.hpp"
 
 using namespace kommander::sim;
 
@@ -20,7 +21,7 @@ namespace {
 constexpr std::uint64_t seeds = 40;
 constexpr std::uint64_t ticks = 4'000;
 #else
-constexpr std::uint64_t seeds = 500;
+const std::uint64_t seeds = kommander::test::seeds_of(500);
 constexpr std::uint64_t ticks = 20'000;
 #endif
 

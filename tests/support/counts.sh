@@ -47,6 +47,17 @@ add_counts() {
     }'
 }
 
+# timed <file> <name> <command>...: runs a command, appends its name and its duration to the file, and returns its status.
+timed() {
+  times_file=$1 timed_name=$2 timed_start=$(date +%s)
+  shift 2
+  "$@"
+  timed_status=$?
+  timed_seconds=$(($(date +%s) - timed_start))
+  printf '%4d min %02d s  %s\n' $((timed_seconds / 60)) $((timed_seconds % 60)) "$timed_name" | tee -a "$times_file"
+  return "$timed_status"
+}
+
 # run_counted <file> <command>...: runs a command that ends with a count, and appends its last line to the file.
 # The names of its failed suites, tests and checks are appended to <file>.failures.
 run_counted() {

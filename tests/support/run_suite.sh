@@ -6,6 +6,9 @@ stem=$1
 niceness=0
 [ "$2" = real_time ] || niceness=${KOMMANDER_COMPUTING_NICENESS:-0}
 shift 2
+if [ -n "${KOMMANDER_SHORT:-}" ] && [ -n "${KOMMANDER_LONG_TESTS:-}" ]; then # tiers.cmake lists them
+  set -- "$@" -T "$KOMMANDER_LONG_TESTS"
+fi
 mkdir -p "${stem%/*}"
 rm -f "$stem".report.*
 

@@ -9,7 +9,9 @@
 #include "tests/sim/bugs/active_bug.hpp"
 #include "tests/sim/bugs/seeded_bugs.hpp"
 #include "tests/sim/minimise.hpp"
+#include "tests/support/seeds.hpp"
 
+using kommander::test::seeds_of;
 using namespace kommander::sim;
 
 namespace {
@@ -25,10 +27,12 @@ std::uint64_t first_seed_of(const std::string& bug) {
   return 1;
 }
 
+/// With KOMMANDER_FEW_SEEDS, only every fifth bug is hunted.
 void find_all(const std::vector<seeded_bug>& bugs, const plan_overrides& overrides) {
   const auto* only = std::getenv("KOMMANDER_SIM_BUG"); // name of a single bug
+  std::uint64_t number = 0;
   for (const auto& bug : bugs) {
-    if (only != nullptr && std::string_view{only} != bug.name)
+    if (only != nullptr ? std::string_view{only} != bug.name : number++ % 5 >= seeds_of(5))
       continue;
     auto found = hunt(bug, seeds_max, ticks, overrides, first_seed_of(bug.name));
     auto name = std::string{bug.name};
@@ -46,7 +50,7 @@ CAF_TEST(there are at least thirty seeded bugs) {
 }
 
 CAF_TEST(the same build finds no error without a bug) {
-  CAF_CHECK_EQUAL(hunt({"", "none"}, 20, ticks).violation, "");
+  CAF_CHECK_EQUAL(hunt({"", "none"}, seeds_of(20), ticks).violation, "");
 }
 
 CAF_TEST(each seeded bug is found within two thousand seeds) {
@@ -57,7 +61,7 @@ CAF_TEST(each seeded bug of moving partitions is found within two thousand seeds
   plan_overrides elastic;
   elastic.elastic = true;
   CAF_CHECK(seeded_map_bugs().size() >= 17);
-  CAF_CHECK_EQUAL(hunt({"", "none"}, 20, ticks, elastic).violation, "");
+  CAF_CHECK_EQUAL(hunt({"", "none"}, seeds_of(20), ticks, elastic).violation, "");
   find_all(seeded_map_bugs(), elastic);
 }
 

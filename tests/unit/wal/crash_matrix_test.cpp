@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "kommander/testing/memory_wal_faults.hpp"
+#include "tests/support/seeds.hpp"
 #include "tests/unit/wal/crash_disk.hpp"
 #include "tests/unit/wal/failing_disk.hpp"
 #include "tests/unit/wal/scripted_calls.hpp"
@@ -19,6 +20,9 @@ using kommander::wal_record::tag;
 namespace {
 
 const rocksdb_wal_options small_files{true, std::size_t{64} << 10};
+
+/// With KOMMANDER_FEW_SEEDS, only every fifth place of a fault is tried.
+const std::size_t stride = 5 / kommander::test::seeds_of(5);
 
 /// Number of correct recoveries for each state of the list.
 std::map<std::string, std::size_t>& met() {
@@ -74,7 +78,7 @@ CAF_TEST(the log recovers from a crash before within and after each of two hundr
   CAF_MESSAGE(pictures.size() << " operations of the file system");
   CAF_CHECK(pictures.size() > 2 * call_count);
   std::mt19937_64 random{31};
-  for (std::size_t i = 0; i < pictures.size(); ++i)
+  for (std::size_t i = 0; i < pictures.size(); i += stride)
     for (auto fate : fates) {
       check_recovery(directory / "copy", image_of(pictures[i], fate, random), pictures[i].acknowledged, i % 20 == 0);
       ++met()[name_of(fate)];
@@ -153,7 +157,7 @@ CAF_TEST(a disk that fails or is full at each call) {
       before.push_back(image_of(x, unsynced::kept, random));
   CAF_REQUIRE_EQUAL(before.size(), call_count);
   for (auto kind : {disk_fault::failing, disk_fault::full})
-    for (std::size_t i = 0; i < call_count; ++i) {
+    for (std::size_t i = 0; i < call_count; i += stride) {
       restore(path, before[i]);
       auto plan = std::make_shared<fault_plan>();
       plan->kind = kind;

@@ -9,6 +9,7 @@
 #include <cstdlib>
 
 #include "actors/common/log.hpp"
+#include "tests/support/seeds.hpp"
 #include "tests/unit/node/identity/world.hpp"
 
 using namespace identity_test;
@@ -289,7 +290,8 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 
 CAF_TEST(disks and clusters are never confused) {
   auto first = number_from("KOMMANDER_SEED", 1);
-  auto count = number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? 300 : 1);
+  auto count =
+    number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? kommander::test::seeds_of(300) : 1);
   kommander::set_log_level("error"); // each move has a warning
   dose counts;
   for (auto seed = first; seed < first + count; ++seed) {
@@ -310,7 +312,8 @@ CAF_TEST(disks and clusters are never confused) {
 
 CAF_TEST(a young copy beside its original loses nothing unless the operator trusts it) {
   auto first = number_from("KOMMANDER_SEED", 1);
-  auto count = number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? 150 : 1);
+  auto count =
+    number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? kommander::test::seeds_of(150) : 1);
   kommander::set_log_level("error");
   std::size_t losses = 0;
   for (auto seed = first; seed < first + count; ++seed)
