@@ -59,6 +59,9 @@ kommander_module(node_control USES node COLD
          node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/worker_manager_actor.cpp
          node/reporter_actor.cpp node/restart_advisor.cpp node/restore_plan.cpp node/store_rebuild.cpp node/erasure.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
+kommander_module(class_machine USES common
+  ACTORS class_machine/class_machine.cpp class_machine/object_actor.cpp class_machine/saved_object.cpp
+         class_machine/snapshot_directory.cpp class_machine/snapshot_format.cpp)
 kommander_module(service USES node COLD
   ACTORS service/arguments.cpp service/data_dir_checks.cpp service/data_directory.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
          service/service.cpp service/setup.cpp service/systemd.cpp)

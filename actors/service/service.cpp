@@ -307,6 +307,12 @@ raft_actor service::start(const machine_handle& machine) {
   });
 }
 
+raft_actor service::start(const class_machine& machine) {
+  return start_with({machine.options().name}, [&](raft_parts parts, const store_options&) {
+    return spawn_raft(system(), config(), std::move(parts), machine);
+  });
+}
+
 int run_service(int argc, char** argv, const std::function<void(service&)>& run, const service_definition& definition) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN); // the write fails instead, and the log names the file

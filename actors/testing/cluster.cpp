@@ -3,6 +3,8 @@
 #include "kommander/testing/in_process_network.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <span>
 #include <type_traits>
@@ -303,6 +305,30 @@ clock_source simulated_clocks(std::size_t number, time_span wall_offset) {
   };
 }
 
+/// A temporary directory for the snapshots of all nodes.
+class scratch_directory {
+public:
+  scratch_directory() {
+    if (::mkdtemp(path_.data()) == nullptr)
+      throw cluster_failure{"cannot create the directory " + path_
+                            + " for the snapshots: set TMPDIR to a writable one"};
+  }
+
+  scratch_directory(const scratch_directory&) = delete;
+
+  ~scratch_directory() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+  }
+
+  [[nodiscard]] std::string of_disk(std::size_t node, std::uint32_t disk) const {
+    return path_ + "/" + std::to_string(node) + "." + std::to_string(disk);
+  }
+
+private:
+  std::string path_ = (std::filesystem::temp_directory_path() / "kommander-snapshots-XXXXXX").string();
+};
+
 void require_down(const cluster& nodes, std::size_t number) {
   if (nodes.is_up(number))
     throw cluster_failure{"node " + std::to_string(number) + " runs: stop or crash it first"};
@@ -332,6 +358,17 @@ cluster::cluster(machine_factory machines, cluster_options options)
   while (slots_.size() < options_.nodes)
     slot_of(add_node()).joins = false;
 }
+
+cluster::cluster(const class_machine& machine, cluster_options options)
+  : cluster{
+    [this, machine, files = std::make_shared<scratch_directory>()](caf::actor_system& home, std::size_t number) {
+      scheduler.settle(); // the actors of a stopped node release its directory
+      auto spawned = machine.spawn(home, files->of_disk(number, slot_of(number).disks));
+      if (!spawned)
+        throw cluster_failure{spawned.error().message};
+      return *std::move(spawned);
+    },
+    std::move(options)} {}
 
 cluster::~cluster() {
   end();
@@ -788,8 +825,9 @@ std::string cluster::state_difference(partition_id partition) {
       return "nodes " + std::to_string(first_node) + " and " + std::to_string(i)
              + " have different states of partition " + to_string(partition) + " after the same entries. "
              + determinism_rule
-             + (first->digest == state->digest ? ". If only the order of its export differs, set state_chunk::digest"
-                                               : "");
+             + (first->digest == state->digest
+                  ? ". If only the order of its export differs, set state_chunk::digest, or give its class a digest()"
+                  : "");
     }
   }
   return {};

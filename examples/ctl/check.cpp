@@ -72,7 +72,9 @@ comparison describe(partition_id id, const std::string& leader, const digest_com
     groups += (groups.empty() ? "" : " | ") + join_names(names);
   if (verdict.match == digest_match::unknown)
     return {name + ": cannot tell. The exports have different bytes (" + groups
-              + "), perhaps only in their order, and the state machine sets no state_chunk::digest" + missing,
+              + "), perhaps only in their order, and the state machine sets no state_chunk::digest, or its class has "
+                "no digest()"
+              + missing,
             false, false};
   comparison result{name + ": the replicas DIFFER (" + groups + ")" + missing, true};
   result.remedies = verdict.remedies(to_string(id), leader);

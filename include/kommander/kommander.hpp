@@ -3,6 +3,7 @@
 
 #include "kommander/backup.hpp"
 #include "kommander/call.hpp"
+#include "kommander/class_machine.hpp"
 #include "kommander/client.hpp"
 #include "kommander/config.hpp"
 #include "kommander/detail/network_setup.hpp"

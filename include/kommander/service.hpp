@@ -84,6 +84,9 @@ public:
   /// Starts a node with a state machine that does not use the subdirectory `store`.
   raft_actor start(const machine_handle& machine);
 
+  /// Starts a node with a plain class as its state machine: `start(machine_of<stock>())`.
+  raft_actor start(const class_machine& machine);
+
   /// Locks and checks the data directory, and then lets `spawn` start the node. Use it to open a row store, or to add
   /// HTTP routes and listeners to the parts.
   virtual raft_actor start_with(const service_machine& machine, const spawner& spawn) = 0;

@@ -1,4 +1,5 @@
-/// Interface of the application's state machine, the actor that receives all committed entries.
+/// Interface of the application's state machine, the actor that receives all committed entries. kommander/class_machine.hpp
+/// makes one from a plain class.
 #pragma once
 
 #include <concepts>
@@ -360,7 +361,7 @@ struct machine_handle {
   /// Identifies the application; up to 64 bytes, and the same throughout a node. Nodes with different names reject each
   /// other. A log and its backups stay bound to their first name, even an empty one.
   std::string name = {};
-  /// Lets the node detect and rebuild a failed `row_store`. Copy it when wrapping a store. Null without one.
+  /// Lets the node maintain the files of a `row_store` or a `class_machine`. Copy it when wrapping one. Otherwise null.
   std::shared_ptr<detail::store_health> store = {};
   reserve_filter may_use_reserve = {}; ///< Selects the entries accepted on a full disk. By default, none are.
 

@@ -382,6 +382,13 @@ bytes trim(shape_source type, const bytes& data) {
   return bytes{std::move(trimmer.out)};
 }
 
+std::uint64_t trimmed_digest(shape_source type, std::string_view data) {
+  durable::field_trimmer trimmer{value_reader{data}};
+  trimmer.out.reserve(data.size());
+  trimmer.copy(type());
+  return hash64(trimmer.out);
+}
+
 bytes untrim(shape_source type, const bytes& data) {
   auto restored = durable::zero_restorer::restore(type(), data.view());
   return restored ? bytes{*std::move(restored)} : data;

@@ -220,6 +220,27 @@ void machine_driver::observe_tickets() const {
   replica_.ticket_clock.observe({(state().milliseconds() + 1) << hlc_timestamp::counter_bits, 0}, replica_.now());
 }
 
+// -- saves ----------------------------------------------------------------------------------------------------------
+
+bool machine_driver::saves_on_request() const noexcept {
+  return handles.store && handles.store->saves_on_request;
+}
+
+void machine_driver::save(std::function<void(const failure_or<log_index>&)> on_done) {
+  auto on_response = [this, on_done](const snapshot_saved& reply) {
+    state_bytes = reply.state_bytes;
+    if (replica_.is_running())
+      on_done(reply.durable_index);
+  };
+  auto on_error = [this, on_done](const caf::error& reason) {
+    if (replica_.is_running())
+      on_done(failure{status::storage_failed, "the state machine has not saved its state: " + text_of(reason)});
+  };
+  // The address is that of the machine itself, because an application's wrapper does not know this message.
+  auto machine = caf::actor_cast<saving_machine>(std::any_cast<caf::actor_addr>(handles.store->address));
+  ask<snapshot_saved>(machine, save_snapshot{replica_.id, results_kept}, on_response, on_error);
+}
+
 // -- broken imports -------------------------------------------------------------------------------------------------
 
 void machine_driver::halt_for_broken_import(const std::optional<std::string>& thrown) {
@@ -431,9 +452,10 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id, bool move
   if (stall_detector_.stalled()) {
     auto waits =
       std::chrono::duration_cast<std::chrono::milliseconds>(stall_detector_.stalled_for(replica_.running_time()));
-    auto reason = fmt::format("the state machine has not responded for {} ms; {}", waits.count(),
-                              is_excused() ? "it is exporting or importing data, which may take snapshot_step_timeout"
-                                           : "this node does not lead while another node's state machine responds");
+    auto reason =
+      fmt::format("the state machine has not responded for {} ms; {}", waits.count(),
+                  is_excused() ? "it is saving, exporting or importing data, which may take snapshot_step_timeout"
+                               : "this node does not lead while another node's state machine responds");
     replica_.log.warn("{}: {}", replica_.name(), reason);
     replica_.notify_node(replication_error{replica_.id, core.applied_index() + 1, std::move(reason)});
   } else {
@@ -444,14 +466,15 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id, bool move
 
 /// A leadership transfer would cancel this replica's snapshots, splits and merges, and the next leader would start the
 /// same slow export again. So a stall behind an export or import is reported, but tolerated for `snapshot_step_timeout`.
-/// Partition 0 always has something to lose, because its leader drives all splits and merges.
+/// Partition 0 always has something to lose, because its leader drives all splits and merges. Replicas that save on request
+/// do so at about the same entry, so another leader would be no better.
 void machine_driver::watch_snapshot_work(bool moves_keys) {
   const auto& core = replica_.core();
   auto now = replica_.now();
   auto was_excused = is_excused();
   auto has_transfer =
     !replica_.id || core.wants_snapshot() || (core.is_leader() && (moves_keys || core.snapshots_sent().size() > 0));
-  if (has_transfer && requests_.pending > 0) {
+  if ((has_transfer || saves_on_request()) && requests_.pending > 0) {
     // Work that was requested after the silence began has not caused it, and neither has work that is fast.
     auto timeout = stall_detector_.timeout();
     auto sent_at = snapshot_work_.latest(handles.plain.id(), std::min(requests_.last_response_at, now - timeout / 2));

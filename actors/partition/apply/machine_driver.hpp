@@ -9,10 +9,12 @@
 #include <map>
 #include <vector>
 
+#include "actors/caf/save_messages.hpp"
 #include "actors/partition/apply/delivery_core.hpp"
 #include "actors/partition/local_replica.hpp"
 #include "actors/raft/apply_stall_detector.hpp"
 #include "kommander/call.hpp"
+#include "kommander/encoding.hpp"
 
 namespace kommander {
 
@@ -50,8 +52,8 @@ public:
   void ask(const Machine& machine, Request request, OnResponse on_response, OnError on_error) {
     static_assert(cafx::accepts<Machine, Request>);
     constexpr std::size_t queries = std::is_same_v<Request, machine_query> ? 1 : 0;
-    constexpr auto is_snapshot_work = std::is_same_v<Response, state_chunk> || std::is_same_v<Response, import_result>;
-    auto work = is_snapshot_work ? snapshot_work_.add(machine.id(), replica_.now()) : nullptr;
+    constexpr auto is_snapshot_work = detail::one_of<Response, state_chunk, import_result, snapshot_saved>;
+    auto work = is_snapshot_work ? snapshot_work_.add(handles.plain.id(), replica_.now()) : nullptr;
     queries_.pending += queries;
     send_to_machine(caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(request)),
                     [=, this](cafx::message_content* content, const caf::error& reason) mutable {
@@ -124,6 +126,19 @@ public:
 
   /// Returns an error if this replica cannot serve leader requests right now.
   [[nodiscard]] std::optional<operation_result> check_leading() const;
+
+  // -- saves ------------------------------------------------------------------------------------------------------
+
+  /// True for a `class_machine`, which persists nothing until it is asked to.
+  [[nodiscard]] bool saves_on_request() const noexcept;
+
+  /// True if the state machine holds all handled entries.
+  [[nodiscard]] bool may_save() const noexcept {
+    return delivering_ && !halt_ && !is_state_untrusted;
+  }
+
+  /// Asks for a snapshot file, and passes on the durable index, unless the replica has stopped by then.
+  void save(std::function<void(const failure_or<log_index>&)> on_done);
 
   // -- replicated state -------------------------------------------------------------------------------------------
 

@@ -13,6 +13,9 @@ constexpr std::size_t captures_max = 4;
 constexpr time_span compaction_backoff_min = std::chrono::seconds{1};
 constexpr time_span compaction_backoff_max = std::chrono::seconds{30};
 
+/// A save pauses the entries even if it fails, so it is retried only this often.
+constexpr time_span save_backoff = std::chrono::seconds{30};
+
 } // namespace
 
 compaction_core::compaction_core(const compaction_settings& options, const start& from)
@@ -22,6 +25,7 @@ compaction_core::compaction_core(const compaction_settings& options, const start
     checkpoint_{from.checkpoint},
     handled_index_{from.record_index},
     durable_index_{from.durable},
+    save_{.is_on_request = from.saves_on_request},
     sizes_{std::max(from.record_index, from.boundary)} {}
 
 void compaction_core::committed(std::uint64_t entries, std::uint64_t bytes) {
@@ -29,6 +33,7 @@ void compaction_core::committed(std::uint64_t entries, std::uint64_t bytes) {
   bytes_since_pass_ += bytes;
   entries_since_capture_ += entries;
   bytes_since_capture_ += bytes;
+  save_.bytes_since += bytes;
   sizes_.add(entries, bytes);
 }
 
@@ -47,6 +52,7 @@ void compaction_core::installed(log_index index, log_index checkpoint) {
     durable_index_ = index;
   checkpoints_.clear();
   erasure_ = {};
+  save_ = {.is_on_request = save_.is_on_request, .is_running = save_.is_running};
   captures_.clear();
   entries_since_capture_ = bytes_since_capture_ = 0;
   unwritten_record_.reset();
@@ -76,6 +82,35 @@ bool compaction_core::continue_erasure() noexcept {
     begin_pass();
   return boundary_ >= erasure_.index && !unwritten_record_
          && (captures_.empty() || captures_.front().index > erasure_.index);
+}
+
+bool compaction_core::begin_save(std::uint64_t snapshot_bytes) {
+  if (!save_.is_on_request)
+    return false;
+  auto persisted = machine_persisted_index().value_or(log_index{});
+  auto covered = std::max(persisted, save_.capture);
+  // A save covers all handled captures. Only the newest is useful, and in a full list the next one would replace it.
+  log_index newest;
+  for (const auto& each : captures_)
+    newest = each.index <= handled_index_ ? each.index : newest;
+  captures_.remove_if([&](const state_snapshot& each) { return each.index > covered && each.index < newest; });
+  auto is_needed = erasure_.index > persisted ? newest >= erasure_.index : save_.bytes_since >= snapshot_bytes;
+  auto is_retry = save_.has_failed && newest > persisted;
+  if (save_.is_running || save_.retry_at)
+    return false;
+  save_.has_failed = is_retry; // an export may have saved meanwhile
+  if (!is_retry && (newest <= covered || !is_needed))
+    return false;
+  save_.is_running = true;
+  save_.capture = newest;
+  save_.bytes_since = 0;
+  return true;
+}
+
+void compaction_core::end_save(bool has_succeeded, time_point now) noexcept {
+  save_.is_running = false;
+  save_.has_failed = !has_succeeded;
+  save_.retry_at = has_succeeded ? std::nullopt : std::optional{now + save_backoff};
 }
 
 std::optional<compaction_core::step> compaction_core::next() {
@@ -147,18 +182,24 @@ void compaction_core::failed(time_point now) {
 void compaction_core::update(time_point now) {
   if (retry_at_ && now >= *retry_at_)
     retry_at_.reset();
+  if (save_.retry_at && now >= *save_.retry_at)
+    save_.retry_at.reset();
   stall_.update(limit() != compaction_limit::none, boundary_.value(), now);
 }
 
 compaction_limit compaction_core::limit() const noexcept {
   if (has_failed_)
     return compaction_limit::failed_write;
+  if (save_.has_failed)
+    return compaction_limit::machine;
   if (!is_due() || target() > boundary_ || (history_boundary_ && *history_boundary_ <= boundary_))
     return compaction_limit::none;
   if (record_index_ > boundary_) {
     auto holds_next = [this](const auto& each) { return each.second <= boundary_ + 1; };
     return std::ranges::any_of(holds_, holds_next) ? compaction_limit::hold : compaction_limit::tail;
   }
+  if (save_.is_on_request) // waiting for the log to outgrow the snapshot is no stall
+    return save_.is_running ? compaction_limit::machine : compaction_limit::none;
   if (is_record_frozen_ || (!internal_prefix_ && !durable_index_.value_or(log_index{})))
     return compaction_limit::no_durable_index;
   // A state machine that saves periodically always lags a little, even once the partition is idle.

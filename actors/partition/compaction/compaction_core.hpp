@@ -8,7 +8,9 @@
 /// With neither a durable index nor a checkpoint, nothing is removed unless the log holds only internal entries.
 ///
 /// The state is captured at every checkpoint, and also periodically if the state machine reports a durable index. A
-/// capture is written only once the state machine has persisted everything up to its index.
+/// capture is written only once the state machine has persisted everything up to its index. One that saves only on
+/// request is asked when a capture waits for it, and the log has outgrown its last snapshot. So a save costs each entry
+/// the same, however large the state is.
 #pragma once
 
 #include <algorithm>
@@ -40,6 +42,7 @@ public:
     log_index checkpoint; ///< Last checkpoint at or below `record_index`; 0: none.
     /// Durable index of the state machine. Empty: not reported, or not yet known.
     std::optional<log_index> durable;
+    bool saves_on_request = false; ///< True if the state machine persists nothing until `begin_save`.
   };
 
   compaction_core(const compaction_settings& options, const start& from);
@@ -50,6 +53,7 @@ public:
   /// Results count towards the next capture, because the state machine must store them until the next state record.
   void add_result_bytes(std::uint64_t bytes) noexcept {
     bytes_since_capture_ += bytes;
+    save_.bytes_since += bytes;
   }
 
   /// The checkpoint takes effect once the state machine has handled everything before it.
@@ -96,6 +100,16 @@ public:
   /// The last entry of the latest erasure; 0: none.
   [[nodiscard]] log_index erasure_index() const noexcept {
     return erasure_.index;
+  }
+
+  /// Returns true if the state machine must save now. Its last snapshot has `snapshot_bytes`. Call `end_save` afterwards.
+  bool begin_save(std::uint64_t snapshot_bytes);
+
+  /// Report the new durable index to `handled`. After a failure, `update` allows a retry after a backoff.
+  void end_save(bool has_succeeded, time_point now) noexcept;
+
+  [[nodiscard]] bool has_failed_save() const noexcept {
+    return save_.has_failed;
   }
 
   /// Write `record` first, then remove the entries up to `up_to`. Both are optional.
@@ -230,6 +244,14 @@ private:
   struct {
     log_index index, delivered;
   } erasure_;
+  struct {
+    bool is_on_request = false;
+    bool is_running = false;
+    bool has_failed = false;
+    log_index capture = {};        ///< The capture that the latest save is for.
+    std::uint64_t bytes_since = 0; ///< Of entries and results since that save.
+    std::optional<time_point> retry_at = {};
+  } save_;
   log_sizes sizes_;
   stall_timer stall_;
 };

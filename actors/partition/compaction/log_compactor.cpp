@@ -18,7 +18,24 @@ void log_compactor::on_state_record(const state_snapshot& record) {
   internal_record_ = state && state->last_delivered() ? std::nullopt : std::optional{record};
 }
 
+void log_compactor::save_if_due() {
+  if (!replica_.is_running() || !machine_.may_save() || !plan.begin_save(machine_.state_bytes))
+    return;
+  machine_.save([this](const failure_or<log_index>& durable) {
+    plan.end_save(durable.ok(), replica_.now());
+    if (!durable) {
+      replica_.log.error("{}: the log cannot be compacted: {}", replica_.name(), durable.error().message);
+      return replica_.wake(); // a tick retries the save
+    }
+    // The state machine never hears of the library's own entries after its last one.
+    auto handled = machine_.delivery.handled();
+    plan.handled(handled, *durable >= machine_.state().last_delivered() ? handled : *durable);
+    compact();
+  });
+}
+
 void log_compactor::compact() {
+  save_if_due();
   plan.freeze_record(record_before_kept_entries() != nullptr);
   if (replica_.is_running() && plan.is_due())
     choose_tail();

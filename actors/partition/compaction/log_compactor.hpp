@@ -16,7 +16,11 @@ public:
   log_compactor(local_replica& replica, machine_driver& machine, raft_storage& writes, replica_monitor& watch,
                 const snapshot_export& exports, const partition_parts& parts)
     : plan{parts,
-           {parts.recovered.boundary.index, state_record_index(parts.recovered), machine.state().checkpoint(), {}}},
+           {parts.recovered.boundary.index,
+            state_record_index(parts.recovered),
+            machine.state().checkpoint(),
+            {},
+            machine.saves_on_request()}},
       replica_{replica},
       machine_{machine},
       storage_{writes},
@@ -88,7 +92,7 @@ public:
 
   /// True if compaction needs no ticks.
   [[nodiscard]] bool is_idle() const noexcept {
-    return !tail_.retains_entries() && plan.limit() != compaction_limit::failed_write;
+    return !tail_.retains_entries() && plan.limit() != compaction_limit::failed_write && !plan.has_failed_save();
   }
 
   void describe(partition_status& result);
@@ -107,6 +111,7 @@ private:
   void hold_for(const consumer& client, hold_id id, log_index index);
   void end_hold(hold_id id);
   void charge_client_holds();
+  void save_if_due();
   void on_state_record(const state_snapshot& record);
 
   local_replica& replica_;

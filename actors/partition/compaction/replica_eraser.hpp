@@ -67,7 +67,7 @@ private:
     if (stage_ == stage::log)
       compact();
     if (stage_ == stage::results)
-      ask_store(machine_.results_kept, stage::done);
+      machine_.saves_on_request() ? save_without_results() : ask_store(machine_.results_kept, stage::done);
   }
 
   void await_barrier() {
@@ -141,7 +141,7 @@ private:
     }
     compactor_.after_delivery();
     if (plan.record_index() < plan.erasure_index())
-      return ask_store({}, stage::log);
+      return machine_.saves_on_request() ? note_failed_save() : ask_store({}, stage::log);
     switch (plan.limit()) {
       case compaction_limit::hold: blocker_ = "a retention hold, a backup or a slow feed keeps its entries"; break;
       case compaction_limit::tail: blocker_ = "a follower still needs its entries"; break;
@@ -149,8 +149,26 @@ private:
     }
   }
 
+  /// The compactor requests that save, and retries it.
+  void note_failed_save() {
+    blocker_ = compactor_.plan.has_failed_save() ? "its state machine cannot save; the cause is in that node's log"
+                                                 : "its state machine has not saved yet";
+  }
+
+  /// The snapshot that allowed the compaction still has the results of the removed entries.
+  void save_without_results() {
+    is_waiting_ = true;
+    machine_.save([this](const failure_or<log_index>& saved) {
+      is_waiting_ = false;
+      if (saved)
+        stage_ = stage::done;
+      else
+        blocker_ = saved.error().message;
+    });
+  }
+
   void ask_store(log_index results_kept, stage next) {
-    if (!machine_.handles.store) {
+    if (!machine_.handles.store || machine_.saves_on_request()) {
       stage_ = next;
       return;
     }

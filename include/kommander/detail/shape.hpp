@@ -235,6 +235,9 @@ bytes trim(shape_source type, const bytes& data);
 /// have changed since the schema check. Returns invalid data unchanged.
 bytes untrim(shape_source type, const bytes& data);
 
+/// Returns a digest that ignores unused fields, so that it stays the same in a release that appends one.
+std::uint64_t trimmed_digest(shape_source type, std::string_view data);
+
 /// The encoding of all application values in the durable layer. `decode_trimmed` reads it.
 template <class T>
 bytes encode_trimmed(const T& value) {

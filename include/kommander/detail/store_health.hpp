@@ -1,4 +1,5 @@
 /// The failure and rebuild state of a store, shared with its node and the replicas. Thread-safe and free of CAF.
+/// The snapshot files of a `class_machine` count as a store.
 ///
 /// docs/internals/store.md describes the transitions.
 #pragma once
@@ -35,6 +36,8 @@ public:
   std::function<std::set<partition_id>()> stored_partitions;
   std::function<std::string(std::atomic<bool>& cancelled)>
     erase_removed; ///< Returns what it must wait for, if anything.
+
+  bool saves_on_request = false; ///< True for the snapshot files of a `class_machine`, which takes `save_snapshot`.
 
   storage_calls file_calls; ///< Those of all threads, including flushes and compactions.
 

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "kommander/call.hpp"
+#include "kommander/class_machine.hpp"
 #include "kommander/raft.hpp"
 #include "kommander/testing/in_process_network.hpp"
 #include "kommander/testing/virtual_scheduler.hpp"
@@ -96,6 +97,10 @@ class cluster {
 public:
   /// Prepares the nodes without starting them; see `start` and `start_all`.
   explicit cluster(machine_factory machines, cluster_options options = {});
+
+  /// Prepares nodes with a plain class: `cluster nodes{machine_of<stock>()}`. Their snapshots are temporary files.
+  explicit cluster(const class_machine& machine, cluster_options options = {});
+
   virtual ~cluster();
 
   cluster(const cluster&) = delete;

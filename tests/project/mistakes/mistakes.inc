@@ -137,6 +137,8 @@ struct careless {
     rows.first()->second.cents += 1;  // changes a copy
     for (auto& row : rows.list(9))
       row.second.cents += 1; // changes a copy
+    for (auto& value : rows.list(9) | std::views::values)
+      value.cents += 1; // changes a copy
     auto row = rows.get(1);
     row->cents += 1;
     rows.put(1, *row);
@@ -192,4 +194,38 @@ void mistakes_of_queries(const durable_client& people) {
   people.find(by_name("ann", 1, 2)).get();        // more values than the index has fields
   people.find(by_name("ann", 1).until(2)).get();  // already has a value
   people.find(by_name("ann"), deposit{}).get();   // a query takes a read with a result
+}
+
+struct without_apply {};
+KOMMANDER_FIELDS(without_apply)
+
+struct changing_query {
+  void apply(const entry&);
+  std::string query(const machine_query&);
+};
+KOMMANDER_FIELDS(changing_query)
+
+struct without_state {
+  void apply(const entry&);
+};
+
+struct changing_save {
+  void apply(const entry&);
+  void save(std::ostream&);
+  void load(std::istream&);
+};
+KOMMANDER_FIELDS(changing_save)
+
+struct changing_digest {
+  void apply(const entry&);
+  std::uint64_t digest();
+};
+KOMMANDER_FIELDS(changing_digest)
+
+void wrong_classes() {
+  machine_of<without_apply>();   // has no public apply
+  machine_of<changing_query>();  // this query cannot be called
+  machine_of<without_state>();   // this class cannot be saved
+  machine_of<changing_save>();   // this class cannot be saved
+  machine_of<changing_digest>(); // this digest may change the object
 }

@@ -137,6 +137,10 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "more values than the index has fields",
                             "already has a value",
                             "a query takes a read with a result",
+                            "has no public apply",
+                            "this query cannot be called",
+                            "this class cannot be saved",
+                            "this digest may change the object",
                             "converts to another one"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);
