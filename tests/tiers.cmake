@@ -4,14 +4,14 @@
 # layer, and selects whole programs because compiling one takes longer than running it.
 set(quick_programs
     common raft stories replicated swim coordinator partition partition_parts hosting node node_request client_core
-    wal_parts wal_scheduler net http cluster diagnosis recovery store kv durable)
+    wal_parts wal_scheduler net http cluster class_machine diagnosis recovery store kv durable)
 list(TRANSFORM quick_programs PREPEND test-)
 set(quick_suites demo sim_short)
 
 # Slow suites: long seeded runs, fault matrices and load tests. CTest starts them in this order and before all others, so
 # that no long suite is left running alone at the end.
 set(slow_suites
-    subproject starter sim_bugs wal_crash_matrix wal cluster_linearizability cluster_phases install sim models cluster_elastic
+    subproject starter embedded sim_bugs wal_crash_matrix wal cluster_linearizability cluster_phases install sim models cluster_elastic
     wal_crash net_identities process_pause durable_bank packages soak process_page cluster_members swim_sim ctl
     http_permissions process_growth cluster_faults headers process_identity cluster_clocks mistakes process_network
     process_faults guide process_disks process_security process_bank process_disaster process_store cluster_counter http_load overload
@@ -41,7 +41,7 @@ set(long_tests_of_durable_bugs # each tries seed after seed until it meets its b
 
 # Suites with actors that `run.sh --sanitize` and `--races` select: see README.md. CI runs the second list, so that list avoids
 # test-process, which needs most of the examples built again. ctl_send_all runs whole servers.
-set(threaded_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
+set(threaded_suites class_threads cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
     blocking_pool cluster_report_threads durable_handles wal_scheduler)
 set(sanitize_suites ${threaded_suites} process_crash process_split)
 set(races_suites ${threaded_suites} log net_middleman net_link net_client net_secret net_tls_sockets ctl_send_all)

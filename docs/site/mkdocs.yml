@@ -23,11 +23,13 @@ nav:
   - Home:
       - README.md
       - docs/guide/alternatives.md
+      - docs/benchmarks.md
       - docs/reference/known-limits.md
       - docs/CHANGELOG.md
       - .github/SECURITY.md
-  - Tutorial:
+  - Guide:
       - docs/guide/README.md
+      - docs/guide/embedded.md
       - docs/guide/1_one_node.md
       - docs/guide/2_three_nodes.md
       - docs/guide/3_durable_actors.md
@@ -42,30 +44,12 @@ nav:
       - docs/guide/12_live_data.md
       - docs/guide/13_search.md
       - docs/guide/14_transactions.md
-  - How-to:
-      - docs/reference/installing.md
-      - examples/starter/README.md
-      - examples/durable/README.md
+      - docs/guide/web_server.md
       - docs/guide/faq.md
-      - Your program:
-          - docs/reference/service.md
-          - docs/reference/embedding.md
-          - docs/reference/http-routes.md
-          - docs/reference/overload.md
-          - docs/reference/erasure.md
-      - Durable actors:
-          - docs/guide/web_server.md
-          - docs/reference/durable-testing.md
-          - docs/reference/durable-releases.md
-          - docs/reference/durable-operations.md
-          - docs/reference/durable-supervision.md
-          - docs/reference/durable-tracing.md
-      - State machines:
-          - docs/reference/examples.md
-          - docs/reference/testing.md
-          - docs/reference/versions.md
-          - docs/reference/workers.md
-          - docs/reference/following.md
+      - Examples:
+          - examples/README.md
+          - examples/starter/README.md
+          - examples/durable/README.md
   - Concepts:
       - docs/concepts/README.md
       - docs/concepts/replicated-log.md
@@ -77,6 +61,29 @@ nav:
       - docs/concepts/glossary.md
   - Reference:
       - docs/reference/README.md
+      - Your program:
+          - docs/reference/installing.md
+          - docs/reference/embedding.md
+          - docs/reference/service.md
+          - docs/reference/settings.md
+          - docs/reference/advanced-settings.md
+          - docs/reference/encoding.md
+          - docs/reference/statuses.md
+          - docs/reference/overload.md
+          - docs/reference/erasure.md
+          - docs/reference/wal.md
+      - State machines:
+          - docs/reference/state-machines.md
+          - docs/reference/store.md
+          - docs/reference/custom-state-machines.md
+          - docs/reference/requests.md
+          - docs/reference/sessions.md
+          - docs/reference/examples.md
+          - docs/reference/testing.md
+          - docs/reference/versions.md
+          - docs/reference/workers.md
+          - docs/reference/following.md
+          - docs/reference/time.md
       - Durable actors:
           - docs/reference/durable-actors.md
           - docs/reference/durable-messages.md
@@ -86,45 +93,43 @@ nav:
           - docs/reference/durable-effects.md
           - docs/reference/durable-workflows.md
           - docs/reference/durable-http.md
-          - docs/reference/encoding.md
-      - State machines:
-          - docs/reference/state-machines.md
-          - docs/reference/store.md
-          - docs/reference/requests.md
-          - docs/reference/sessions.md
-          - docs/reference/time.md
+          - docs/reference/durable-testing.md
+          - docs/reference/durable-releases.md
+          - docs/reference/durable-operations.md
+          - docs/reference/durable-supervision.md
+          - docs/reference/durable-tracing.md
       - Key-value store:
           - docs/reference/kv.md
           - docs/reference/kv-http.md
       - The cluster:
-          - docs/reference/settings.md
-          - docs/reference/advanced-settings.md
           - docs/reference/partitions.md
           - docs/reference/administration.md
           - docs/reference/http.md
-          - docs/reference/statuses.md
+          - docs/reference/http-routes.md
           - docs/reference/findings.md
           - docs/reference/metrics.md
       - Limits:
           - docs/reference/limits.md
-          - docs/reference/limits/durable-actors.md
-          - docs/reference/limits/proposals.md
           - docs/reference/limits/cluster.md
           - docs/reference/limits/connections.md
+          - docs/reference/limits/durable-actors.md
+          - docs/reference/limits/proposals.md
           - docs/reference/limits/store.md
       - Compatibility:
           - docs/reference/compatibility.md
           - docs/reference/caf-versions.md
-          - docs/reference/original-names.md
-          - docs/reference/original-iraft.md
-          - docs/reference/original-settings.md
+          - docs/reference/original.md
   - Operations:
       - docs/operations/README.md
+      - docs/operations/kommanderctl.md
+      - docs/operations/kommanderctl-actors.md
       - Set up:
           - docs/operations/first-cluster.md
           - docs/operations/kubernetes.md
           - docs/operations/data-directory.md
           - docs/operations/sizing.md
+          - docs/operations/discovery.md
+          - docs/operations/caf-settings.md
       - Run:
           - docs/operations/console.md
           - docs/operations/alerts.md
@@ -133,8 +138,12 @@ nav:
           - docs/operations/upgrade.md
           - docs/operations/backup.md
           - docs/operations/disaster-recovery.md
-          - docs/operations/credentials.md
+      - Security:
+          - docs/operations/security.md
+          - docs/operations/tls.md
           - docs/operations/certificates.md
+          - docs/operations/credentials.md
+          - docs/operations/permissions.md
       - Repair:
           - docs/operations/replace-a-node.md
           - docs/operations/full-disk.md
@@ -142,21 +151,10 @@ nav:
           - docs/operations/replicas-differ.md
           - docs/operations/stuck-actor.md
           - docs/operations/wrong-clocks.md
+          - docs/operations/rejected-connections.md
           - docs/operations/lost-majority.md
-      - kommanderctl:
-          - docs/operations/kommanderctl.md
-          - docs/operations/kommanderctl-store.md
-          - docs/operations/kommanderctl-actors.md
-          - docs/operations/kommanderctl-find.md
-          - docs/operations/kommanderctl-export.md
-          - docs/operations/kommanderctl-send-all.md
-      - Network and security:
-          - docs/operations/security.md
-          - docs/operations/tls.md
-          - docs/operations/permissions.md
-          - docs/operations/discovery.md
-          - docs/operations/caf-settings.md
   - Internals:
+      - docs/internals/README.md
       - .github/CONTRIBUTING.md
       - Engine:
           - actors/README.md
@@ -164,45 +162,35 @@ nav:
           - docs/internals/formats.md
           - docs/internals/caf.md
           - docs/internals/routing.md
+          - docs/internals/swim.md
           - docs/internals/coordinator.md
           - docs/internals/split-and-merge.md
-          - docs/internals/swim.md
-          - docs/internals/store.md
           - docs/internals/erasure.md
-      - Durable actors:
-          - docs/internals/durable-actors.md
-          - docs/internals/durable-messages.md
-          - docs/internals/durable-waits.md
-          - docs/internals/durable-processor.md
-          - docs/internals/durable-staging.md
-          - docs/internals/durable-indexes.md
-          - docs/internals/durable-unique-keys.md
-          - docs/internals/durable-transactions.md
-          - docs/internals/durable-client.md
-      - Write-ahead log:
+      - Storage:
           - wal/README.md
+          - docs/internals/wal.md
           - docs/internals/wal-segment.md
           - docs/internals/wal-rocksdb.md
+          - docs/internals/store.md
+          - docs/internals/class-machine.md
       - Network:
           - net/README.md
+          - docs/internals/link-protocol.md
           - docs/internals/middleman.md
           - docs/internals/http-server.md
-      - Benchmarks:
-          - docs/internals/running-benchmarks.md
-          - docs/benchmarks.md
-          - docs/benchmarks-store.md
-          - docs/benchmarks-results.md
-          - docs/benchmarks-scaling.md
-          - docs/benchmarks-optimizations.md
+      - Durable actors:
+          - docs/internals/durable-actors.md
+          - docs/internals/durable-processor.md
+          - docs/internals/durable-messages.md
+          - docs/internals/durable-staging.md
+          - docs/internals/durable-waits.md
+          - docs/internals/durable-transactions.md
+          - docs/internals/durable-indexes.md
       - Tests:
           - tests/README.md
           - docs/internals/writing-tests.md
           - docs/internals/stories.md
           - docs/internals/simulation.md
           - docs/internals/models.md
-          - docs/internals/models-processor.md
-          - docs/internals/models-messages.md
-          - docs/internals/models-transactions.md
-          - docs/internals/failure-tests.md
           - docs/internals/soak.md
-          - docs/internals/kubernetes-test.md
+          - docs/internals/running-benchmarks.md

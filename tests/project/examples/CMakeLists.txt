@@ -22,7 +22,7 @@ function(test_pages name source)
   target_include_directories(test-${name} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 endfunction()
 
-test_pages(reference_examples reference_test.cpp examples testing)
+test_pages(reference_examples reference_test.cpp examples state-machines testing)
 test_pages(versions_example versions_test.cpp versions)
 test_pages(workers_example workers_test.cpp workers metrics)
 test_pages(store_example store_test.cpp store)

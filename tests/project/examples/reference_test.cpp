@@ -2,6 +2,9 @@
 #define CAF_SUITE reference_examples
 #include <caf/test/unit_test.hpp>
 
+#include <iomanip>
+#include <unordered_set>
+
 #include <kommander/kommander.hpp>
 #include <kommander/testing/cluster.hpp>
 #include <kommander/testing/machine_conformance.hpp>
@@ -110,4 +113,29 @@ CAF_TEST(the tests of the reference pass) {
   app_config config;
   caf::actor_system system{config};
   CAF_CHECK_EQUAL(check_stock(system, directory / "cases"), "");
+}
+
+CAF_TEST(a class with streams keeps names with spaces through its snapshots) {
+  testing::cluster nodes{machine_of<visitors>(),
+                         {.adjust = [](raft_config& config) { config.compact_every_operations = 5; }}};
+  nodes.start_all();
+  for (auto i = 0; i < 20; ++i)
+    nodes.propose_with_retry(partition_id{1}, "", "visitor \"" + std::to_string(i) + "\"\n");
+  nodes.crash(1);
+  nodes.start_all();
+  CAF_CHECK_GREATER(nodes.call(1, get_partition_status{partition_id{1}})->first.value(), 10U);
+  nodes.check_replicas();
+}
+
+CAF_TEST(three nodes share an actor system in real time) {
+  test::temporary_directory directory{true};
+  app_config config;
+  caf::actor_system system{config};
+  auto nodes = start_three(system, in_process_network::make(), directory.path());
+  for (const auto& node : nodes)
+    CAF_CHECK(call(
+      node,
+      read_barrier{.partition = partition_id{1}, .policy = read_policy::follower, .timeout = std::chrono::minutes{1}}));
+  for (const auto& node : nodes)
+    caf::anon_send_exit(node, caf::exit_reason::kill);
 }

@@ -15,11 +15,11 @@ target_compile_definitions(test-install PRIVATE BUILT_TREE="${PROJECT_BINARY_DIR
 if(TARGET kommander_documents)
   add_dependencies(test-install kommander_documents)
   target_compile_definitions(test-install PRIVATE INSTALLS_PROGRAMS)
-  kommander_tests(starter SOURCES starter_test.cpp LINK kommander_flags TIMEOUT 900 READS_CHECKOUT REAL_TIME)
+  kommander_tests(starter SOURCES starter_test.cpp embedded_test.cpp LINK kommander_flags TIMEOUT 900 READS_CHECKOUT REAL_TIME)
   add_dependencies(test-starter kommander kommander_kv kommander_testing kommander_documents)
   target_compile_definitions(test-starter PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
                              BUILT_TREE="${PROJECT_BINARY_DIR}")
-  set(starter starter)
+  set(starter starter embedded)
 endif()
 if(KOMMANDER_CCACHE) # for the applications that the suites compile
   set_tests_properties(install PROPERTIES ENVIRONMENT "CMAKE_CXX_COMPILER_LAUNCHER=${KOMMANDER_CCACHE}")

@@ -16,19 +16,22 @@ namespace {
 
 using namespace kommander::test;
 
-/// Returns the first code block of README.md in `language` after a heading.
-std::string readme_block(const std::string& language, const std::string& heading = "The smallest application") {
-  return block_of("README.md", heading, language);
+constexpr const char* embedded_node = "A node in your application";
+
+/// Returns a code block of README.md in `language` after a heading.
+std::string readme_block(const std::string& language, const std::string& heading = embedded_node,
+                         std::size_t number = 0) {
+  return block_of("README.md", heading, language, number);
 }
 
 /// A new directory for one kind of library.
 class elsewhere : public scratch_project {
 public:
   explicit elsewhere(const std::string& kind) : scratch_project{kind} {
-    std::ofstream{path("source/main.cpp")} << readme_block("cpp");
-    std::ofstream{path("source/orders.cpp")} << readme_block("cpp", "The log itself");
-    std::ofstream{path("source/CMakeLists.txt")} << readme_block("cmake") << "add_executable(orders orders.cpp)\n"
-                                                 << "target_link_libraries(orders PRIVATE kommander::kommander)\n";
+    std::ofstream{path("source/main.cpp")} << readme_block("cpp", "Durable actors");
+    std::ofstream{path("source/votes.cpp")} << readme_block("cpp") << readme_block("cpp", embedded_node, 1);
+    std::ofstream{path("source/CMakeLists.txt")} << readme_block("cmake") << "add_executable(votes votes.cpp)\n"
+                                                 << "target_link_libraries(votes PRIVATE kommander::kommander)\n";
   }
 
   void install(const std::string& options) {
@@ -47,14 +50,11 @@ void check_application(elsewhere& there) {
   for (const auto* said : {"ann has 500\n", "ann has 1000\n"})
     CAF_CHECK(there.run("'" + there.path("build/app") + "'").find(said) != std::string::npos);
   fs::remove_all(there.path("run/kommander-data")); // a log stays with its state machine
-  auto output = there.run("'" + there.path("build/orders") + "'");
-  CAF_CHECK(output.find("apples: 42 \n") != std::string::npos);
-  auto help = there.run("'" + there.path("build/orders") + "' --help");
+  auto help = there.run("'" + there.path("build/app") + "' --help");
   CAF_CHECK(help.find("--node-name NAME") != std::string::npos);
   CAF_CHECK(help.find("inflight-messages-max") == std::string::npos);
-  // A second start finds what the first one wrote.
-  output = there.run("'" + there.path("build/orders") + "'");
-  CAF_CHECK(output.find("apples: 42 42 \n") != std::string::npos);
+  for (const auto* said : {"ann has 1\n", "ann has 2\n"}) // the second start finds what the first one wrote
+    CAF_CHECK(contains(there.run("'" + there.path("build/votes") + "'"), said));
 }
 
 } // namespace
@@ -70,6 +70,16 @@ CAF_TEST(the same application builds against the shared library and runs) {
   elsewhere there{"shared"};
   there.install("--component shared");
   check_application(there);
+}
+
+CAF_TEST(the cluster test of the readme builds against the installed library and passes) {
+  elsewhere there{"test"};
+  std::ofstream{there.path("source/main.cpp")} << readme_block("cpp") << readme_block("cpp", "A cluster in a test");
+  std::ofstream{there.path("source/CMakeLists.txt")} << readme_block("cmake")
+                                                     << "target_link_libraries(app PRIVATE kommander::testing)\n";
+  there.install("");
+  there.build();
+  CAF_CHECK(contains(there.run("../build/app -n"), "success: 100%"));
 }
 
 CAF_TEST(the project of the guide builds its test against the installed library) {

@@ -13,12 +13,13 @@
 
 namespace kommander::test {
 
-/// Returns the first code block in `language` after a heading of a page.
-inline std::string block_of(const std::string& page, const std::string& heading, const std::string& language) {
+/// Returns a code block in `language` after a heading of a page.
+inline std::string block_of(const std::string& page, const std::string& heading, const std::string& language,
+                            std::size_t number = 0) {
   auto text = read_file(KOMMANDER_SOURCE_DIR "/" + page);
   auto section = text.find("\n## " + heading + "\n");
   CAF_REQUIRE_NOT_EQUAL(section, std::string::npos);
-  return blocks_in(text.substr(section), language).at(0);
+  return blocks_in(text.substr(section), language).at(number);
 }
 
 /// A new directory with the directories `source` and `run`.
