@@ -10,6 +10,7 @@
 #include "tests/bench/durable/rows.hpp"
 #include "tests/bench/failover.hpp"
 #include "tests/bench/idle.hpp"
+#include "tests/bench/large_class.hpp"
 #include "tests/bench/load.hpp"
 #include "tests/bench/node.hpp"
 #include "tests/bench/report.hpp"
@@ -116,7 +117,8 @@ int run_growth(const bench_options& options) {
 
 void declare(CLI::App& app, bench_options& options) {
   app.add_option("--mode", options.mode, "what to measure; see docs/internals/running-benchmarks.md")
-    ->check(CLI::IsMember({"processes", "cases", "store", "durable", "idle", "failover", "restore", "growth", "move"}))
+    ->check(CLI::IsMember(
+      {"processes", "cases", "store", "durable", "idle", "failover", "restore", "growth", "move", "class"}))
     ->capture_default_str();
   app.add_option("--directory", options.directory, "where the logs go; a fresh temporary directory by default");
   app.add_option("--log", options.log, "rocksdb, sqlite or segment, with idle also memory")
@@ -134,7 +136,7 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--runs", options.runs, "repetitions; with cases at least 3")->check(CLI::PositiveNumber);
   app.add_option("--trials", options.trials, "failovers")->check(CLI::PositiveNumber);
   app.add_option("--entries", options.entries, "of the log that is restored")->check(CLI::PositiveNumber);
-  app.add_option("--megabytes", options.megabytes, "with growth and move: size of all values")
+  app.add_option("--megabytes", options.megabytes, "with growth, move and class: size of all values")
     ->check(CLI::PositiveNumber);
   app.add_option("--row", options.rows, "with store and durable: only these");
   app.add_option("--server", options.server, "with store: another kommander-server")->check(CLI::ExistingFile);
@@ -213,6 +215,8 @@ void check_mode(const CLI::App& app, bench_options& options) {
 }
 
 int run(bench_options options) {
+  if (options.node != 0 && options.mode == "class")
+    return run_class_node(options);
   if (options.node != 0)
     return options.mode == "durable" ? run_durable_node(options) : run_node(options);
   auto own_directory = options.directory.empty();
@@ -226,6 +230,7 @@ int run(bench_options options) {
               : options.mode == "durable" ? run_durable(options)
               : options.mode == "idle"    ? run_idle(options)
               : options.mode == "restore" ? run_restore(options)
+              : options.mode == "class"   ? run_large_class(options)
               : grows_or_moves(options)   ? run_growth(options)
                                           : run_loads(options);
   if (own_directory)

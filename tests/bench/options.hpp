@@ -8,7 +8,7 @@
 namespace kommander::bench {
 
 struct bench_options {
-  /// processes, cases, store, durable, failover, idle, restore, growth or move.
+  /// processes, cases, store, durable, failover, idle, restore, growth, move or class.
   std::string mode = "processes";
   std::string directory; ///< Directory of the logs. Empty: a new directory in the system's temporary one.
   std::string log =
@@ -23,8 +23,8 @@ struct bench_options {
   double warm_up_seconds = 1; ///< Negative, with `durable`: that of each row.
   std::uint32_t runs = 1;
   std::uint32_t trials = 10;
-  std::uint64_t entries = 1'000'000;    ///< Number of entries in a restored log.
-  std::uint64_t megabytes = 0;          ///< Size of all values, with `growth` and `move`. 0: 5000 and 500.
+  std::uint64_t entries = 1'000'000; ///< Number of entries in a restored log.
+  std::uint64_t megabytes = 0;       ///< Size of all values, with `growth`, `move` and `class`. 0: 5000, 500 and 1000.
   std::uint32_t replication_factor = 0; ///< Option of the servers, with `growth`.
   std::uint32_t wal_writers = 1;
   std::string type = "bench"; ///< Type of all entries.

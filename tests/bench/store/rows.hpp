@@ -1,4 +1,4 @@
-/// The mode `store`: real servers beside etcd, with the clients in this process. docs/benchmarks-store.md describes the rows.
+/// The mode `store`: real servers beside etcd, with the clients in this process. docs/benchmarks.md#the-key-value-store describes the rows.
 #pragma once
 
 #include "tests/bench/options.hpp"
