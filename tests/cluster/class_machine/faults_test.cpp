@@ -31,6 +31,7 @@ CAF_TEST(a replica with a damaged or missing snapshot takes the state of its lea
   using damage = std::function<void(const std::string& path, std::size_t size)>;
   class_cluster x;
   x.fill(100);
+  CAF_REQUIRE_EQUAL(complaint_of(x), "");
   for (const damage& harm : std::initializer_list<damage>{
          [](const auto&path, auto) { flip_bit(path, 0); },
          [](const auto&path, auto) { flip_bit(path, 40); },
@@ -47,7 +48,7 @@ CAF_TEST(a replica with a damaged or missing snapshot takes the state of its lea
     auto loads = x.seen[victim].loads;
     CAF_REQUIRE(x.start(victim).ok());
     CAF_CHECK_EQUAL(x.read(victim, ""), "100");
-    CAF_CHECK_EQUAL(x.seen[victim].loads, loads + 1); // of the import: the class never sees damaged bytes
+    CAF_CHECK_EQUAL(x.seen[victim].loads, loads + 2); // partition 0 and the import: no damaged bytes are loaded
     CAF_CHECK_EQUAL(complaint_of(x), "");
     CAF_CHECK(!x.call(victim, get_status{})->store_rebuilding);
   }

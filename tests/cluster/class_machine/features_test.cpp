@@ -133,8 +133,8 @@ CAF_TEST(a split and a merge are refused and change nothing) {
   class_cluster x{class_cluster::with_fields, {.partitions = 2}};
   x.fill(3);
   auto before = x.call(1, get_partition_map{}).value();
-  for (const change_partitions change :
-       {change_partitions{split_partition{one}}, change_partitions{merge_partitions{one, partition_id{2}}}})
+  const std::vector<change_partitions> changes{split_partition{one}, merge_partitions{one, partition_id{2}}};
+  for (const auto& change : changes)
     CAF_CHECK(x.call(1, change).error().message.contains("cannot move parts of its state"));
   CAF_CHECK(x.call(1, get_partition_map{})->version == before.version);
 }
@@ -146,6 +146,7 @@ CAF_TEST(the kit keeps the snapshots of a stopped node and loses them with its d
   x.start_all();
   for (auto i = 0; i < 30; ++i)
     x.propose_with_retry(one, "page", "x");
+  x.scheduler.run_for(1s);
   x.stop(1);
   x.start_all();
   CAF_CHECK_EQUAL(seen.loads, 1U);

@@ -139,12 +139,15 @@ public:
               },
               compacting(std::move(options))} {
     start_all();
+    scheduler.run_for(std::chrono::seconds{1}); // until both followers receive entries
   }
 
   /// Writes `count` new pages.
   void fill(std::size_t count, partition_id partition = one, const std::string& text = "text") {
-    for (; count > 0; --count)
+    for (; count > 0; --count) {
       propose_with_retry(partition, "page" + std::to_string(pages_written_++), text);
+      scheduler.run_for(std::chrono::milliseconds{10}); // or the slower follower would fall behind the compaction
+    }
   }
 
   /// Returns what one node has, once it has caught up.
@@ -180,7 +183,8 @@ public:
     crash(node);
     replace_disk(node);
     std::filesystem::remove_all(root / std::to_string(node));
-    require(start(node) && call(node, wait_for_join{}), "the node joins with its new disk");
+    require(start(node).ok(), "the node starts with its new disk");
+    wait_until([&] { return call(node, wait_for_join{}).ok(); }, "the node joins with its new disk");
   }
 
   [[nodiscard]] std::string file_of(std::size_t node, partition_id partition = one) const {

@@ -57,10 +57,10 @@ CAF_TEST(a small state is saved at each compaction and an idle one never) {
   for (auto i = 0; i < 100; ++i)
     x.propose_with_retry(one, "page", "");
   x.scheduler.run_for(1s);
-  auto saves = x.seen[1].saves;
-  CAF_CHECK(saves == 4 || saves == 5);
+  const auto& leader = x.seen[x.leader_of(one)];
+  CAF_CHECK_EQUAL(leader.saves, 5U);
   x.scheduler.run_for(10min);
-  CAF_CHECK_EQUAL(x.seen[1].saves, saves);
+  CAF_CHECK_EQUAL(leader.saves, 5U);
 }
 
 CAF_TEST(entries that the class never sees are compacted without a save) {
@@ -68,6 +68,7 @@ CAF_TEST(entries that the class never sees are compacted without a save) {
   x.fill(1);
   for (auto i = 0; i < 100; ++i)
     CAF_REQUIRE(x.call(1, checkpoint{one}));
+  x.scheduler.run_for(1s);
   CAF_CHECK_GREATER(x.status_of(1).first.value(), 70U);
   CAF_CHECK_EQUAL(x.seen[1].saves, 1U);
   x.restart_all();
