@@ -1,4 +1,4 @@
-/// Follows "Upgrade to the next release" in the handbook, with the programs of release 0.11.0. CTest does not run this
+/// Follows docs/operations/upgrade.md, with the programs of release 0.11.0. CTest does not run this
 /// suite: from_previous.sh does. The shell functions are in operator.sh.
 #define CAF_SUITE previous_release
 
