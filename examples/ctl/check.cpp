@@ -89,6 +89,8 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   std::string missing;
   for (const auto& [node, response, is_ahead] : all) {
     auto digest = nlohmann::json::parse(response.content, nullptr, /*allow_exceptions=*/false);
+    if (id == system_partition && digest.is_object()) // there, only the application's data are compared
+      digest.erase("library");
     if (response.ok() && digest.is_object() && digest["size"].is_number_unsigned())
       digests.push_back({node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
                          digest["size"].get<std::uint64_t>()});
@@ -168,24 +170,29 @@ void compare_cluster(const options& opts) {
   std::vector<value> lines;
   auto differs = false;
   auto is_complete = true;
-  for (const auto& partition : map.partitions) {
-    if (partition.state == partition_state::removed)
-      continue;
-    auto hosts = roster.members;
-    std::erase_if(hosts, [&](const member_info& x) { return !partition.placement.hosts(x.id); });
-    auto found = compare_moving_replicas(cluster, opts, partition.id, std::move(hosts));
+  auto add = [&](partition_id id, const comparison& found) {
     differs = differs || found.differs;
     is_complete = is_complete && found.is_compared;
-    lines.push_back(value::object({{"partition", partition.id.value()},
+    lines.push_back(value::object({{"partition", id.value()},
                                    {"compared", found.is_compared},
                                    {"differs", found.differs},
                                    {"text", found.text},
                                    {"remedies", value::strings(found.remedies)}}));
     if (opts.json)
-      continue;
+      return;
     out.write(found.text, found.differs ? tone::bad : tone::plain);
     for (const auto& command : found.remedies)
       out.write("Remedy: " + command);
+  };
+  // Few applications keep data in partition 0, so it gets a line only if it needs attention.
+  if (auto found = compare_replicas(cluster, opts, system_partition, roster.members); found.differs)
+    add(system_partition, found);
+  for (const auto& partition : map.partitions) {
+    if (partition.state == partition_state::removed)
+      continue;
+    auto hosts = roster.members;
+    std::erase_if(hosts, [&](const member_info& x) { return !partition.placement.hosts(x.id); });
+    add(partition.id, compare_moving_replicas(cluster, opts, partition.id, std::move(hosts)));
   }
   members report{{"replicas_differ", differs}, {"partitions", value::array(lines)}};
   auto indexes = compare_indexes(cluster, opts);

@@ -133,9 +133,7 @@ CAF_TEST(three nodes share an actor system in real time) {
   caf::actor_system system{config};
   auto nodes = start_three(system, in_process_network::make(), directory.path());
   for (const auto& node : nodes)
-    CAF_CHECK(call(
-      node,
-      read_barrier{.partition = partition_id{1}, .policy = read_policy::follower, .timeout = std::chrono::minutes{1}}));
+    CAF_CHECK(call(node, wait_for_join{}));
   for (const auto& node : nodes)
     caf::anon_send_exit(node, caf::exit_reason::kill);
 }
