@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/common/json_integers.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander {
@@ -48,6 +49,8 @@ std::string to_line(const entry& from) {
   if (from.origin.client) {
     result["client"] = to_string(from.origin.client);
     result["sequence"] = from.origin.sequence;
+    if (from.origin.sequence > exact_integer_max) // a client chooses it
+      result["sequence"] = std::to_string(from.origin.sequence);
   }
   if (from.origin.fingerprint != 0)
     result["fingerprint"] = from.origin.fingerprint;

@@ -17,7 +17,8 @@ inline constexpr const char* restore_status_key = "durable.restore";
 /// Both times are in milliseconds since 1970.
 struct restore_status {
   std::uint64_t paused_backup_ms = 0; ///< Time of the restored backup. 0 once an operator has resumed the cluster.
-  /// Time of the last inconsistent backup that was restored, or 0. An earlier ask may have lost its message or its outcome.
+  /// Time of the last inconsistent backup that was restored, or of the last recovery, or 0. An earlier ask may have lost its
+  /// message or its outcome.
   std::uint64_t salvage_ms = 0;
 };
 KOMMANDER_FIELDS(restore_status, paused_backup_ms, salvage_ms)

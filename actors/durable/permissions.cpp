@@ -97,6 +97,40 @@ std::optional<failure> check_batch(const caller& sender, const request_batch& ba
   return std::nullopt;
 }
 
+/// Names the sender as the owner of the batch's keys and of its subscription. Returns true if that has changed the batch.
+bool bind_batch(const caller& sender, request_batch& batch) {
+  auto is_changed = batch.subscription.has_value();
+  if (batch.subscription)
+    batch.subscription->caller = sender.name;
+  for (auto& each : batch.requests)
+    is_changed |= each.set_caller(sender.key_owner, sender.permission == access_level::administer);
+  return is_changed;
+}
+
+/// An administrator may send any task, but its keys need an owner too, or any credential would get their results.
+bytes bind_task(const caller& sender, const bytes& payload, bool is_bundled = false) {
+  auto task = decode<host_task>(payload);
+  if (!task)
+    return payload;
+  if (auto* batch = std::get_if<request_batch>(&*task))
+    return bind_batch(sender, *batch) ? encode(*task) : payload;
+  if (auto* repair = std::get_if<repair_actor>(&*task); repair != nullptr && repair->kind == repair_kind::send) {
+    repair->key_owner = sender.key_owner;
+    return encode(*task);
+  }
+  auto* all = is_bundled ? nullptr : std::get_if<bundle>(&*task);
+  if (all == nullptr)
+    return payload;
+  for (auto& item : all->items)
+    item = bind_task(sender, item, /*is_bundled=*/true);
+  return encode(*task);
+}
+
+failure_or<bytes> add_key_owners(const caller& sender, const confined_request& request) {
+  auto is_task = request.kind == confined_request::use::worker && request.type == host_name;
+  return is_task ? bind_task(sender, request.payload) : request.payload;
+}
+
 /// Pushes, effect results and incidents are messages between hosts.
 failure_or<bytes> confine_task(const caller& sender, const bytes& payload, const offer_list& offers,
                                bool is_bundled = false) {
@@ -106,11 +140,7 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload, const
       return *denied;
     // This field makes even a read write a receipt. A reader has no earlier writes to order, and must not fill the disk.
     auto is_changed = sender.permission < access_level::write && std::exchange(batch->unknown_until, {}) != millis{0};
-    for (auto& each : batch->requests)
-      is_changed |= each.set_caller(sender.key_owner, sender.permission == access_level::administer);
-    if (batch->subscription)
-      batch->subscription->caller = sender.name;
-    return is_changed || batch->subscription ? encode(*task) : payload;
+    return bind_batch(sender, *batch) || is_changed ? encode(*task) : payload;
   }
   if (!task || is_bundled)
     return raw_access_error(sender);
@@ -162,7 +192,7 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload, cons
     counting->with_names &= problem_details_for(sender) == problem_details::shown;
   else if (!std::holds_alternative<types_query>(*decoded))
     denied = raw_access_error(sender);
-  else if (sender.key_owner != 0 && problem_details_for(sender) == problem_details::redacted) // so from format 4
+  else if (sender.format >= redacted_types_format && problem_details_for(sender) == problem_details::redacted)
     return encode_inspection(redacted_types_query{});
   if (denied)
     return *denied;
@@ -239,7 +269,7 @@ key_confinement confinement(std::vector<detail::http_offer> messages, std::vecto
     return raw_access_error(sender);
   };
   key_confinement result{std::move(check), true};
-  result.rewrites_administrators = true;
+  result.rewrite_for_administrator = add_key_owners;
   result.redact = redact_task_result;
   result.is_long_poll = [](const worker_request& request) noexcept {
     static const auto alternative = encode(host_task{change_poll{}}).view().front();

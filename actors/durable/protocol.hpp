@@ -15,8 +15,8 @@
 namespace kommander {
 
 KOMMANDER_OPEN_ENUM(repair_kind)
-KOMMANDER_FIELDS_AND_TAIL(repair_actor, (after), actor, kind, reason, message, content, version, key, force, receiver,
-                          limit)
+KOMMANDER_FIELDS_AND_TAIL(repair_actor, (after, key_owner), actor, kind, reason, message, content, version, key, force,
+                          receiver, limit)
 KOMMANDER_FIELDS(purged_message, receiver, message, content)
 KOMMANDER_FIELDS(purged_work, name, message, content, id)
 KOMMANDER_FIELDS_AND_TAIL(repair_result, (discarded, next), response, purged, has_more)
@@ -104,7 +104,7 @@ KOMMANDER_FIELDS(transaction_id, started_at, attempt)
 enum class transaction_origin : std::uint8_t { accepted_work, request, snapshot_read, backfill };
 KOMMANDER_OPEN_ENUM(transaction_origin)
 
-/// An actor takes or gives up a value of a unique key (docs/internals/durable-unique-keys.md).
+/// An actor takes or gives up a value of a unique key (docs/internals/durable-indexes.md#unique-keys).
 struct claim_change {
   std::string name; ///< Of the claim row.
   bool is_release = false;

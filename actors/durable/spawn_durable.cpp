@@ -192,6 +192,7 @@ public:
     parts.component_reports.push_back(make_report(app_, counters_, store_, options_.release));
     parts.component_reports.push_back(options_.report);
     parts.confine = confinement(options_.offers, options_.index_offers);
+    parts.checks_field_orders = false;
     parts.drain_timeout = drain_timeout_of(options_);
     parts.drain = [gate = app_->effect_dispatch, grace_period = options_.stop_grace_period](millis elapsed) {
       if (elapsed >= grace_period)

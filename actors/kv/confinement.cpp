@@ -180,7 +180,7 @@ failure_or<done> check_watch(const caller& sender, const watch_request& request)
 
 key_confinement confinement() {
   key_confinement result{confine, true};
-  result.rewrites_administrators = true;
+  result.rewrite_for_administrator = confine;
   return result;
 }
 

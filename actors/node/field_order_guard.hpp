@@ -9,10 +9,7 @@ namespace kommander {
 
 class field_order_guard {
 public:
-  field_order_guard(const node_context& node, const log_actors& logs)
-    : node_{node},
-      logs_{logs},
-      own_{field_orders::of_machine(node.machine_name)} {}
+  field_order_guard(const node_context& node, const log_actors& logs) : node_{node}, logs_{logs} {}
 
   /// Fails if this release must not run. The node then keeps no copy, so that nothing of that release remains.
   failure_or<done> on_map(const partition_map& map) {
@@ -20,7 +17,7 @@ public:
     auto stored = found != map.metadata.end() ? found->second : detail::metadata_value{};
     if (map.format < metadata_format || std::exchange(seen_version_, stored.version) == stored.version)
       return done{};
-    auto complete = own_.add_to(stored.content);
+    auto complete = node_.own_fields.add_to(stored.content);
     if (!complete)
       return complete.error();
     if (!stored.content.empty())
@@ -57,7 +54,6 @@ private:
 
   const node_context& node_;
   const log_actors& logs_;
-  field_orders own_;
   std::optional<std::uint64_t> seen_version_;
   std::optional<detail::metadata_value>
     addition_; ///< The expected version, and the content with this release's fields.

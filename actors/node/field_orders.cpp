@@ -56,11 +56,6 @@ field_orders field_orders::of_program(const detail::encoded_struct* first) {
   return result;
 }
 
-field_orders field_orders::of_machine(std::string_view machine_name) {
-  return machine_name == "durable" || machine_name == "kv" ? field_orders{}
-                                                           : of_program(detail::encoded_struct::first());
-}
-
 failure_or<bytes> field_orders::add_to(const bytes& stored) const {
   if (structs_.empty())
     return stored;

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 
 #include "kommander/encoding.hpp"
 
@@ -20,9 +19,6 @@ public:
 
   /// Returns those of the application's structs in the list.
   static field_orders of_program(const detail::encoded_struct* first);
-
-  /// Returns those of this process. Empty for the state machines that check their types themselves.
-  static field_orders of_machine(std::string_view machine_name);
 
   /// Adds these fields to a stored record, which may be empty. Fails if the record has one of them at another position.
   [[nodiscard]] failure_or<bytes> add_to(const bytes& stored) const;

@@ -8,6 +8,7 @@
 #include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/broken_imports.hpp"
+#include "actors/node/field_orders.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/restore_plan.hpp"
@@ -62,6 +63,7 @@ struct node_environment {
   std::shared_ptr<node_directory> links = std::make_shared<node_directory>();
   std::uint32_t machine_version = 1; ///< Version of this node's state machines.
   std::string machine_name;          ///< Their name.
+  field_orders own_fields;           ///< Empty without `raft_parts::checks_field_orders`.
   bool http_encrypted = false;       ///< True if the HTTP port uses TLS.
 };
 

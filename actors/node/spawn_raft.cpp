@@ -215,13 +215,13 @@ failure_or<done> bootstrap_cluster(node_parts& node, const std::vector<node_info
     return done{};
   }
   node.initial_members = nodes;
-  if (nodes.size() == 1) {
+  if (nodes.size() == 1)
     node.initial_members.front().id = node.self.id;
-    auto cluster = random_nonzero();
-    if (auto written = write_cluster(*node.log, cluster); !written)
-      return written;
-    node.identity->set_cluster(cluster);
-  }
+  // The test kit's members agree without a poll. They need an id too, so that state machines meet the same rules there.
+  auto cluster = nodes.size() == 1 ? random_nonzero() : hash64(node.config.cluster_id) | 1U;
+  if (auto written = write_cluster(*node.log, cluster); !written)
+    return written;
+  node.identity->set_cluster(cluster);
   return node.log->set_metadata(initial_members_key, format_node_list(initial_member_ids(node)));
 }
 
@@ -282,9 +282,9 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
 }
 
 /// Before any entry is applied. The node's copy may be missing or outdated, so each map is checked too.
-failure_or<done> check_field_orders(wal& log, const std::string& machine_name) {
+failure_or<done> check_field_orders(wal& log, const field_orders& own) {
   auto stored = log.get_metadata(field_orders::name);
-  auto complete = stored ? field_orders::of_machine(machine_name).add_to(bytes{*stored}) : stored.error();
+  auto complete = stored ? own.add_to(bytes{*stored}) : stored.error();
   return complete ? failure_or<done>{done{}} : complete.error();
 }
 
@@ -462,7 +462,7 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   node.self.id = *self;
   if (auto named = write_machine_name(*node.log, node.machine_name); !named)
     return named;
-  if (auto fits = check_field_orders(*node.log, node.machine_name); !fits)
+  if (auto fits = check_field_orders(*node.log, node.own_fields); !fits)
     return fits;
   auto cluster = read_cluster(*node.log);
   if (!cluster)
@@ -542,6 +542,8 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   std::erase(node.reports, nullptr);
   node.drain = std::move(parts.drain);
   node.drain_timeout = parts.drain_timeout;
+  if (parts.checks_field_orders)
+    node.own_fields = field_orders::of_program(detail::encoded_struct::first());
   node.clocks = std::move(parts.clocks);
   if (!node.clocks && is_real_time(system.clock()))
     node.clocks = read_system_clocks;
@@ -550,7 +552,8 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   auto nodes = nodes_of(node.self, parts.bootstrap);
   if (!nodes)
     return nodes.error();
-  if (!parts.bootstrap.join && !config.disk_number) // the test kit numbers the disks, and lets each new one join
+  // The test kit numbers the disks, and lets each new one join.
+  if (!parts.bootstrap.join && !parts.bootstrap.bootstraps_once && !config.disk_number)
     for (const auto& member : *nodes)
       node.bootstraps_with.push_back(member.id);
   node.contacts = *nodes;

@@ -365,6 +365,20 @@ member_change report_format(const member_info& member, std::uint8_t format) {
           .machine_version = member.machine_version};
 }
 
+/// In milliseconds since 1970. It must follow all stored work, and the log clock may be ahead of this machine's.
+std::uint64_t recovery_time(const stopped_node& node) {
+  auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  auto latest = static_cast<std::uint64_t>(now.count());
+  for (const auto& group : node.groups) {
+    auto last = group.found.last;
+    if (last == group.found.boundary.index)
+      continue;
+    if (auto entries = node.log->read(group.partition, last, last, /*bytes_max=*/1); entries && !entries->empty())
+      latest = std::max<std::uint64_t>(latest, entries->back().time.milliseconds());
+  }
+  return latest;
+}
+
 /// Removes the lost members from the roster. Otherwise, the leader of partition 0 would place replicas on them again. A
 /// change that does not apply to a member has no effect. Also pauses durable actors, whose work may have ended on the lost disks.
 void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_write& system, recovery_report& report) {
@@ -388,9 +402,8 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
     return;
   if (const auto* self = state.map().roster.find(node.self); self != nullptr && state.map().format < pausable_format)
     append(report_format(*self, pausable_format));
-  auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-  auto is_paused =
-    append(pause_command(state.map(), static_cast<std::uint64_t>(now.count()), /*is_inconsistent=*/false));
+  // Each partition may lag by another amount, so asks and claims need the same repairs as after an inconsistent salvage.
+  auto is_paused = append(pause_command(state.map(), recovery_time(node), /*is_inconsistent=*/true));
   report.warnings.emplace_back(is_paused ? paused_actors_warning
                                          : "this log has lost the partition map, so the durable actors are not paused");
 }

@@ -14,6 +14,16 @@ idempotence idempotence_of(const client_request& request) noexcept {
   return request.is_write ? idempotence::deduplicated : idempotence::read_only;
 }
 
+/// True if release 0.10 took the key from `from` with `application_moves_data`. It moves no sessions then, so the new
+/// owner cannot deduplicate a retried write.
+bool moved_without_sessions(const partition_map& map, std::optional<partition_id> from, std::uint32_t key_hash) {
+  const auto* owner = map.route(key_hash);
+  return from && owner != nullptr && owner->id != *from
+         && std::ranges::any_of(map.operations, [&](const operation_info& each) {
+              return each.application_moves_data && each.moving.contains(key_hash) && each.target == owner->id;
+            });
+}
+
 bool is_voter_majority(const partition_map& map, partition_id partition, const std::set<raft_id>& nodes) {
   const auto* info = map.find(partition);
   std::size_t voters = 0;
@@ -333,6 +343,11 @@ void client_core::on_map_response(raft_id node, const std::shared_ptr<const part
     for (auto number : std::exchange(unrouted_requests_, {})) {
       auto at = requests_.find(number);
       const auto& request = at->second;
+      if (moved_without_sessions(*map_, request.maybe_applied_partition, request.spec.key_hash)) {
+        complete(at, status::session_expired,
+                 "the key has moved without its sessions, so the outcome of the write is unknown");
+        continue;
+      }
       route(number, at->second);
       if (!at->second.partition)
         complete(at, status::unknown_partition,
@@ -581,6 +596,8 @@ void client_core::on_attempt_failed(request_map::iterator at, raft_id node, cons
     worker_backoffs_.emplace(now_ + std::max(delay, with_jitter(result.retry_after, jitter_.next())), number);
     return;
   }
+  if (action == retry::only_with_session && request.spec.is_write && (!map_ || map_->format < 3))
+    request.maybe_applied_partition = request.partition;
   auto& queue = queues_[*request.partition];
   if (action == retry::after_new_map) {
     // The write was not applied. Keeping its sequence number would block the session while the key moves.

@@ -204,7 +204,9 @@ private:
     time_point sent_at{};
     timed_out_attempt timed_out; ///< Last attempt that timed out.
     unsigned timeouts = 0;       ///< Number of attempts that timed out.
-    attempt_result last_error;   ///< Code `success`: none yet.
+    /// Partition of the last attempt with an unknown outcome before format 3, when keys could move without sessions.
+    std::optional<partition_id> maybe_applied_partition = {};
+    attempt_result last_error; ///< Code `success`: none yet.
     time_point added_at{};
     std::uint64_t flow = 0; ///< Key in the overload gate: the request's first partition.
   };

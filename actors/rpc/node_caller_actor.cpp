@@ -561,7 +561,9 @@ private:
   [[nodiscard]] std::string second_cluster_error(const node_info& joiner) const {
     auto self = parts_.links->describe(parts_.self);
     return fmt::format("the settings of {0} name no other node, so with an empty disk it would start a second cluster. "
-                       "Restart {0} with this setting, to which you may add further new nodes: {1}",
+                       "If its log is only in memory, list the first nodes as initial members on each of them, or see "
+                       "static_discovery::bootstraps_once. Otherwise, restart {0} with this setting, to which you may "
+                       "add further new nodes: {1}",
                        self.name, initial_members_line({self, joiner}));
   }
 

@@ -332,8 +332,9 @@ void resume_cluster(const options& opts) {
     screen{}.write(due);
   }
   if (counts.value("is_backup_inconsistent", false))
-    std::cerr << "! The backup is an INCONSISTENT salvage, so messages between actors may be lost or repeated.\n"
-                 "  Reconcile the interval that this names: kommanderctl backup check DIR\n";
+    std::cerr
+      << "! The data are from an INCONSISTENT salvage or a recovery, so messages between actors may be lost or\n"
+         "  repeated. Reconcile the last writes. After a salvage, this names them: kommanderctl backup check DIR\n";
   confirm(opts, "Resume the cluster? This work may repeat or undo what the old cluster has done.");
   api.request("the resumption", "POST",
               std::string{"/v1/actor-repairs/resume_cluster"} + (opts.force ? "?force=true" : ""));

@@ -200,8 +200,15 @@ void cluster_directory::distribute_shared_files() {
 void cluster_directory::write_secret() {
   for (std::string name : {"credentials", "authority.pem"})
     write("secret/" + name, read(name));
+  const auto* jobs = find(jobs_credential_name);
+  auto jobs_home = directory_of(jobs_credential_name);
+  auto has_jobs = jobs != nullptr && !jobs->is_revoked() && has(jobs_home + "/client.key");
+  if (auto stem = jobs_credential_name + ".client"; has_jobs) {
+    write("secret/" + stem, {read(jobs_home + "/client.pem"), read(jobs_home + "/client.key")}, file_mode::owner);
+    write("secret/" + jobs_credential_name + ".conf", client_settings(jobs_credential_name, stem));
+  }
   for (const auto& node : nodes) {
-    if (node.name == "authority" || node.name.ends_with(".client"))
+    if (node.name == "authority" || node.name.ends_with(".client") || (has_jobs && node.name == jobs_credential_name))
       throw rejection("the files of the node " + node.name + " would replace others in " + path_of("secret")
                       + ": choose another name");
     auto stem = "secret/" + node.name;

@@ -121,6 +121,9 @@ private:
 /// Rejects names unfit for a directory or certificate. `others` lists the allowed non-alphanumeric characters.
 void validate_name(const std::string& what, const std::string& name, std::string_view others, std::size_t size_max);
 
+/// Name of the credential that the jobs of the Helm chart use. secret/ has its files.
+inline const std::string jobs_credential_name = "jobs";
+
 /// Name of the credential that root uses for `kommanderctl` on a node.
 inline std::string root_credential_name(const planned_node& node) {
   return "root@" + node.name;

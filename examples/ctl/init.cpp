@@ -166,6 +166,8 @@ std::string create_cluster(cluster_directory& directory, const directory_options
   directory.issue_certificate(admin);
   directory.issue_token(admin);
   directory.issue_token(directory.add("prometheus", "monitor"));
+  if (args.writes_secret)
+    directory.issue_certificate(directory.add(jobs_credential_name, "backup"));
   directory.write("clients/prometheus/prometheus.yml", scrape_configuration(directory));
   for (const auto& node : nodes)
     write_node(directory, node, setting_line("initial-members", members_text(nodes)) + "replication-factor = 3\n");

@@ -222,6 +222,8 @@ struct caller {
   /// Stored beside the caller's idempotency keys, so that no other credential gets their results. It is 0 without
   /// authentication, and until an upgrade from 0.11 is finalized.
   std::uint64_t key_owner = 0;
+  /// The cluster's format, as far as the receiving node knows, or 0. A rewritten request must not need a newer one.
+  std::uint8_t format = 0;
 
   /// True if the caller may copy all states and logs, and pause automatic splits meanwhile.
   [[nodiscard]] bool may_back_up() const noexcept {

@@ -49,9 +49,12 @@ struct application_config : caf::actor_system_config {
 /// or joins an existing one. On later starts, the log defines the membership and only the addresses are used.
 struct static_discovery {
   /// The initial members, which must all start with the same list. With `join`, members of the existing cluster.
-  std::vector<node_info> members;            ///< A node that lists only itself admits no other.
+  std::vector<node_info> members;            ///< A node that lists only itself admits no other by default.
   bool join = false;                         ///< True if a node with an empty log joins an existing cluster.
   std::map<raft_id, std::string> names = {}; ///< Node names for logging. Defaults to those in `members`.
+  /// Lets a node that lists only itself admit others, without a restart. Set it only if the program never starts that node
+  /// again with an empty log and without `join`, as in a test: such a start would begin a second cluster.
+  bool bootstraps_once = false;
 };
 
 /// A potential member found by discovery. Only the replicated log decides which nodes are members and vote.
@@ -192,9 +195,9 @@ public:
   /// partition 0 and the log's HTTP routes. Worker requests arrive with just `read`, so check `sender.permission`.
   bool is_exclusive = false;
 
-  /// With `is_exclusive`: the check also sees the requests of a named administrator, and may rewrite them. One that it
-  /// denies passes unchanged.
-  bool rewrites_administrators = false;
+  /// Optional, with `is_exclusive`. Rewrites the payloads of an administrator with a `caller::key_owner`, to whom the check
+  /// does not apply. If it fails, the request passes unchanged.
+  failure_or<bytes> (*rewrite_for_administrator)(const caller& sender, const confined_request& request) = nullptr;
 
   /// Optional. Removes from the result of a worker request what a caller without the grant `inspect` must not see.
   void (*redact)(const worker_request& request, worker_result& result) = nullptr;
@@ -234,6 +237,9 @@ struct raft_parts {
   /// the time since the `stop`, until it returns true or `drain_timeout` has passed. It must not block. Throwing counts as true.
   std::function<bool(std::chrono::milliseconds elapsed)> drain = {};
   std::chrono::milliseconds drain_timeout{0}; ///< Limit on that wait. With 0, the node does not wait.
+  /// Whether the cluster records the order of the program's `KOMMANDER_FIELDS`, and rejects a release that changes it.
+  /// Durable actors clear it, because their schema covers that.
+  bool checks_field_orders = true;
 };
 
 /// Starts a node whose `machine` receives the committed entries of all partitions. The log and port are open on return.

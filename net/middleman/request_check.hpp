@@ -19,9 +19,11 @@ public:
     if (auto missing = missing_permission(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
         !missing.empty())
       return failure{status::unauthorized, std::move(missing)};
-    if (confine_.rewrites_administrators && sender_.key_owner != 0 && !is_confined() && is_data_access(needed))
-      if (auto rewritten = request; check_request(rewritten))
+    if (confine_.rewrite_for_administrator && sender_.key_owner != 0 && !is_confined() && is_data_access(needed)) {
+      const key_confinement rewrite{confine_.rewrite_for_administrator, /*exclusive=*/true};
+      if (auto rewritten = request; request_check{rewrite, sender_}.check_request(rewritten))
         request = std::move(rewritten);
+    }
     return is_confined() && is_data_access(needed) ? check_request(request) : done{};
   }
 

@@ -293,7 +293,8 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
   auto found = authenticate(proof, now);
   std::string_view name = found.sender.name;
   auto has_credentials = !file_.empty() || mode_ != auth_mode::disabled;
-  if (has_credentials && format_ && format_->value >= key_owner_format)
+  found.sender.format = format_ ? format_->value.load() : 0;
+  if (has_credentials && found.sender.format >= key_owner_format)
     found.sender.key_owner = hash64(name.substr(name.starts_with(wildcard_credential_name) ? 1 : 0)) | 1;
   return found;
 }

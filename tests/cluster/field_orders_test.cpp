@@ -7,6 +7,7 @@
 
 #include "actors/node/field_orders.hpp"
 #include "tests/support/cluster/virtual_cluster.hpp"
+#include "tests/support/map_machine.hpp"
 
 namespace field_orders_test {
 
@@ -14,6 +15,12 @@ using namespace kommander;
 using namespace std::chrono_literals;
 
 struct payment {};
+
+struct ignoring_rules : test::map_rules {
+  bytes apply(const entry&) override {
+    return {};
+  }
+};
 
 /// The struct of the release that starts next. It is listed on first use, so that other suites do not see it.
 detail::encoded_struct& next_release(const char* fields, const char* renames = "") {
@@ -57,6 +64,24 @@ CAF_TEST(a field keeps its position and may be renamed) {
   CAF_CHECK_EQUAL(x.restart_with("to, from"), ""); // a rollback
   CAF_CHECK(x.restart_with("to, from, note, cents").contains("payment.cents"));
   CAF_CHECK_EQUAL(x.restart_with("from, payer", "from was to, payer was from"), "");
+}
+
+CAF_TEST(the name of a state machine does not exempt it) {
+  for (const std::string name : {"kv", "durable"}) {
+    next_release("to, from");
+    testing::cluster x{[&](caf::actor_system& system, std::size_t) {
+                         machine_handle machine{test::spawn_map<ignoring_rules>(system, {.detached = false})};
+                         machine.name = name;
+                         return machine;
+                       },
+                       {.nodes = 1}};
+    x.start_all();
+    x.scheduler.run_for(10s);
+    x.stop(1);
+    next_release("from, to");
+    auto started = x.start(1);
+    CAF_CHECK(!started && started.error().code == status::schema_conflict);
+  }
 }
 
 CAF_TEST(a new node with a moved field stops before it applies an entry and leaves no trace) {

@@ -10,6 +10,7 @@
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/caf/checked_request.hpp"
 #include "actors/common/admission.hpp"
+#include "actors/common/json_integers.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"

@@ -305,7 +305,9 @@ private:
       for (const auto& part : {message.receiver->type, message.receiver->name})
         if (auto error = check_name("the type or name of the receiver", part))
           return finish(*error);
-    ask_host(message.actor, message, end, [finish](failure_or<bytes> payload) {
+    auto owned = message;
+    owned.key_owner = message.kind == repair_kind::send ? sender_.key_owner : 0;
+    ask_host(message.actor, owned, end, [finish](failure_or<bytes> payload) {
       auto result = payload ? decode<repair_result>(*payload) : payload.error();
       if (payload && !result) // the status of `decode` would say "not applied"
         result =

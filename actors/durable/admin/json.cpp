@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/json_integers.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/durable/schema/trim.hpp"
 #include "kommander/detail/encoding.hpp"
@@ -75,14 +76,6 @@ std::optional<wide_integer> parse_time_point(const json& value) {
   if (!time)
     return std::nullopt;
   return wide_integer{time->seconds.time_since_epoch().count()} * nanos_per_second + time->fraction.count();
-}
-
-// -- integers that JavaScript would round -----------------------------------------------------------------------------
-
-constexpr std::uint64_t exact_integer_max = (std::uint64_t{1} << 53) - 1;
-
-bool is_inexact_integer(std::string_view number) {
-  return parse_number(number.substr(number.starts_with('-') ? 1 : 0)) > exact_integer_max;
 }
 
 // -- from bytes to JSON -----------------------------------------------------------------------------------------------
@@ -670,22 +663,6 @@ auto try_convert(status code, Convert convert) -> failure_or<decltype(convert())
 
 std::string json_string(std::string_view text) {
   return (is_utf8(text) ? json(text) : json{{"base64", to_base64(text)}}).dump();
-}
-
-std::string quote_large_integers(std::string_view document) {
-  std::string result;
-  for (std::size_t size = 0; !document.empty(); document.remove_prefix(size)) {
-    size = document.find_first_of("\",:[]{} ", 1);
-    if (std::string_view{",:[]{} "}.contains(document.front()))
-      size = 1;
-    if (document.front() == '"')
-      for (size = 1; size < document.size() && document[size++] != '"';)
-        size += document[size - 1] == '\\' ? 1 : 0;
-    auto token = document.substr(0, size);
-    size = token.size();
-    is_inexact_integer(token) ? result.append("\"").append(token).append("\"") : result.append(token);
-  }
-  return result;
 }
 
 std::string round_up_time(const shape& type, const std::string& text) {

@@ -42,9 +42,6 @@ std::string schema_of_shape(detail::shape_source type, schema_use use);
 /// Returns the document without whitespace. Fails if it is invalid, too deep, or has a name twice in one object.
 failure_or<std::string> canonical_json(std::string_view text);
 
-/// Turns the integers beyond 2^53 - 1 in valid JSON into strings. JavaScript would round them, and send back another id.
-std::string quote_large_integers(std::string_view document);
-
 /// Rounds a time up to the precision of `type`, which leaves the same values before it. Any other text is unchanged.
 std::string round_up_time(const detail::shape& type, const std::string& text);
 

@@ -115,9 +115,12 @@ KOMMANDER_FIELDS_AND_TAIL(count_response,
 struct types_query {};
 KOMMANDER_FIELDS(types_query)
 
-/// The same without the reasons, for a client that must not see them. From format 4.
+/// The same without the reasons, for a client that must not see them.
 struct redacted_types_query {};
 KOMMANDER_FIELDS(redacted_types_query)
+
+/// A leader of an earlier format cannot read that query.
+inline constexpr std::uint8_t redacted_types_format = 4;
 
 /// `type_counts::suspended_handlers` of each type that this leader knows or that has a suspension.
 using types_response = std::map<std::string, std::map<std::string, std::string>>;

@@ -127,6 +127,7 @@ struct batch_outcome {
   std::shared_ptr<transaction_request> transaction = {}; ///< Set if its only handler has started one.
   std::shared_ptr<actor_lock> lock = {};                 ///< Set if it stores an intent.
   bool unlocks = false;                                  ///< True if it removes one.
+  std::uint64_t refusing_key = 0; ///< The id of an incomplete unique key that has made a participant decline.
 
   [[nodiscard]] bool has_changes() const noexcept {
     return record || !receipts.empty();

@@ -155,7 +155,9 @@ failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_ty
     encode_from_json(handler->message_shape, input.content.empty() ? "{}" : input.content, durable_message_bytes_max);
   if (!payload)
     return payload.error();
-  auto response = try_continuation(deduplicate_and_run({{handler->message, *payload}, input.key}));
+  actor_request request{{handler->message, *payload}, input.key};
+  request.set_caller(input.key_owner, /*administers=*/true);
+  auto response = try_continuation(deduplicate_and_run(request));
   if (response.code == status::accepted)
     return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send it "
                                      "again with the same idempotency key to get the result"};

@@ -177,8 +177,8 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
     return {status::key_conflict,
             bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
                   + " belongs to another message or credential, whose request may have been applied. Do not retry this "
-                    "request: use the key "
-                    "only with exactly that message and credential, and a new key only for a new request"}};
+                    "request: use the key only with exactly that message and credential, and a new key only for a new "
+                    "request"}};
   }
   if (auto paused = find_pause()) // even a read would store its key
     return *std::move(paused);

@@ -51,8 +51,8 @@ void actor_batch::fire_timer(const std::string& name, timer_row timer) {
   trace_scope traced{handlers_.trace(), timer.trace}; // `next` has none, or the trace would never end
   timer_row next{.message = timer.message, .due = timer.due, .period = timer.period, .id = timer.id};
   auto is_periodic = timer.period.count() > 0;
-  auto is_tick =
-    timer.due <= now(); // an operator's retry comes between two ticks, and must not take the place of the next
+  // An operator's retry comes between two ticks, and must not take the place of the next.
+  auto is_tick = timer.due <= now();
   cause_scope caused{handlers_.cause(), is_tick ? effect_cause::of_tick(timer.id, timer.due) : effect_cause{}};
   if (is_periodic && is_tick)
     next.due += ((now() - timer.due) / timer.period + 1) * timer.period;

@@ -118,6 +118,8 @@ void actor_batch::begin_transaction(transaction_origin origin, const packed& mes
   if (handlers_.is_participant()) { // its vote has the claims
     if (needs.unenforced_key)
       prepare_delay_ = unenforced_key_error(*needs.unenforced_key);
+    if (awaits_backfill)
+      outcome_.refusing_key = *incomplete;
     return;
   }
   if (!outcome_.results.empty() || handler_runs_ > 0) {

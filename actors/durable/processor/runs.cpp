@@ -334,6 +334,8 @@ void processor::complete(finished_run& run) {
     locks_.add(*actor.id, std::move(*outcome.lock));
   if (outcome.unlocks)
     locks_.remove(*actor.id);
+  if (outcome.refusing_key != 0)
+    indexes_.on_refused_claim(outcome.refusing_key);
   auto result = outcome.results.begin();
   for (const auto& input : run.inputs) {
     if (const auto* batch = std::get_if<request_batch>(input.content.get()); batch != nullptr && batch->subscription)

@@ -10,8 +10,20 @@ namespace {
 // Limits for one `erase_range_limited` call: the bytes of names it removes, and of values it reads.
 constexpr std::size_t erased_names_bytes_max = std::size_t{64} << 10, erased_values_bytes_max = std::size_t{8} << 20;
 
+/// Returns what a timer's id adds to its row, including the empty trace that must then precede it.
+std::size_t timer_id_bytes(const row_change& x) {
+  if (!x.value || kind_of(x.name) != row_kind::timer)
+    return 0;
+  auto timer = decode<timer_row>(unpack_guarded(*x.value).content);
+  if (!timer || timer->id == 0)
+    return 0;
+  return encode(timer->id).size() + (timer->trace ? 0 : encode(timer->trace).size());
+}
+
+/// A timer's id does not count, or a handler or transaction that fits its limit would fail once the cluster stores ids.
+/// It takes at most 16 bytes, and the encoding of a change leaves that much of `change_overhead_bytes`.
 std::size_t size_of(const row_change& x) {
-  return x.name.size() + (x.value ? x.value->size() : 0) + change_overhead_bytes;
+  return x.name.size() + (x.value ? x.value->size() : 0) - timer_id_bytes(x) + change_overhead_bytes;
 }
 
 /// The changes from `next` to `end` are those within `names`, in the order of the scan.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "actors/common/json_integers.hpp"
 #include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -35,15 +36,17 @@ nlohmann::json parsed(std::string_view text) {
                       + " values, and lists only of strings");
     return true;
   };
+  // First, because its limits bound the memory of the check.
+  auto content = nlohmann::json::parse(text, limit, /*allow_exceptions=*/false);
   if (auto valid = check_json(text); !valid)
     throw bad_input(valid.error().message);
-  return nlohmann::json::parse(text, limit);
+  return content;
 }
 
 } // namespace
 
 std::string text_of(const json& value) {
-  return value.dump(-1, ' ', /*ensure_ascii=*/false, json::error_handler_t::replace) + "\n";
+  return quote_large_integers(value.dump(-1, ' ', /*ensure_ascii=*/false, json::error_handler_t::replace)) + "\n";
 }
 
 // -- members ----------------------------------------------------------------------------------------------------------
@@ -124,6 +127,10 @@ std::uint64_t request_body::number(const std::string& name, std::uint64_t max, s
   auto found = content_.find(name);
   if (found == content_.end())
     return fallback;
+  // A response has such a number as a string, and JavaScript can send it in no other form.
+  if (auto large = found->is_string() ? parse_number(found->get_ref<const std::string&>()) : std::nullopt;
+      large > exact_integer_max && large <= max)
+    return *large;
   if (!found->is_number_unsigned() || found->get<std::uint64_t>() > max)
     throw bad_input(quoted_name(name) + " must be a whole number from 0 to " + std::to_string(max));
   return found->get<std::uint64_t>();

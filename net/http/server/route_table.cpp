@@ -207,7 +207,8 @@ description describe(const http_route& route, const parsed_path& path) {
 description empty_document(const std::string& schemas) {
   auto result = description::parse(R"({
     "openapi": "3.0.3",
-    "info": {"title": "Kommander", "version": "1", "description": "The HTTP port of one node."},
+    "info": {"title": "Kommander", "version": "1", "description":
+      "The HTTP port of one node. In the library's routes, an integer beyond 2^53 - 1 is a string of its digits."},
     "paths": {},
     "components": {
       "securitySchemes": {"token": {"type": "http", "scheme": "bearer", "description":

@@ -193,7 +193,9 @@ CAF_TEST(host names and the secret follow later nodes and renewals) {
   tool({"credential", "remove", directory, "root@n1", "--yes"});
   CAF_CHECK_EQUAL(file("secret/credentials"), file("credentials"));
   CAF_CHECK_EQUAL(run_shell("cd " + directory + "/secret && LC_ALL=C ls | xargs").output,
-                  "authority.pem credentials n2.client.key n2.client.pem n2.conf n2.key n2.pem\n");
+                  "authority.pem credentials jobs.client.key jobs.client.pem jobs.conf "
+                  "n2.client.key n2.client.pem n2.conf n2.key n2.pem\n");
+  CAF_CHECK_EQUAL(file("secret/jobs.client.key"), file("clients/jobs/client.key"));
 }
 
 CAF_TEST(a shared host name does not hide that a certificate is for another node or address) {
@@ -260,6 +262,10 @@ CAF_TEST(one member list serves all nodes through growth and lost disks) {
   all_vote();
 
   CAF_MESSAGE("a removed node returns");
+  const auto as_job = "--config=" + directory + "/secret/jobs.conf";
+  tool({as_job, "member", "list"});
+  tool({as_job, "backup", "create", directory + "/backup"});
+  tool({as_job, "member", "remove", "n5", "--yes"}, 1);
   tool({"--config=" + directory + "/secret/n1.conf", "member", "remove", "n5", "--yes"});
   restart({"n5"}, disk::kept, "admit");
   restart({"n5"}, disk::lost, "the cluster does not accept this node");

@@ -225,7 +225,7 @@ const std::set<std::string> format_3_fields{"actor_record.has_purged",
                                             "count_response.is_backup_inconsistent"};
 
 const std::set<std::string> format_4_fields{"actor_request.key_owner", "actor_request.is_administrator",
-                                            "idempotency_row.owner", "timer_row.id"};
+                                            "idempotency_row.owner", "repair_actor.key_owner", "timer_row.id"};
 
 enum class field_set { format_1, format_2, format_3, format_4 };
 

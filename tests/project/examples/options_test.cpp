@@ -677,7 +677,7 @@ CAF_TEST(only the servers of the Helm chart get the keys of nodes) {
   };
   for (const std::string name : {"backup", "check", "statefulset"}) {
     auto found = render(name);
-    CAF_CHECK(found.says("key: ledger-0.client.key") && !found.says("key: ledger-0.key"));
+    CAF_CHECK(found.says("key: jobs.client.key") && !found.says("key: ledger-"));
     auto other_containers = found.output.substr(0, found.output.find("- name: server"));
     CAF_CHECK(other_containers.contains("{name: client, mountPath")
               && !other_containers.contains("name: certificates"));

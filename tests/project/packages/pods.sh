@@ -36,7 +36,7 @@ grep -q '3 of 3 members up' "$work/output"
 # check <current pods> <requested pods> <port>
 cp "$chart/check-members.sh" "$work/n9/root/root"
 check() {
-  on 9 "NAME=ledger CURRENT=$1 REPLICAS=$2 KOMMANDER_NODES=ledger-client:$3 KOMMANDER_CONFIG=ledger/secret/ledger-0.conf \
+  on 9 "NAME=ledger CURRENT=$1 REPLICAS=$2 KOMMANDER_NODES=ledger-client:$3 KOMMANDER_CONFIG=ledger/secret/jobs.conf \
     sh check-members.sh" >"$work/output"
 }
 check 5 3 7101

@@ -56,11 +56,9 @@ host::host(const std::string& name, const node_info& contact) : state_{std::make
   raft_config settings;
   settings.node_name = name;
   settings.log_level = "off";
-  static_discovery members;
+  static_discovery members{.members = {}, .bootstraps_once = true};
   if (contact.id)
     members = {{contact}, true};
-  else
-    settings.disk_number = 1; // or the first node would admit no other, because its settings name none
   if (auto node =
         spawn_raft(system, settings, {memory_wal(), middleman_transport(), members}, system.spawn(apply_nothing))) {
     state_->node = *node;

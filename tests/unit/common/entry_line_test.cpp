@@ -76,6 +76,16 @@ CAF_TEST(each kind of entry survives its line) {
   }
 }
 
+CAF_TEST(a sequence number that JavaScript would round is a string) {
+  entry next{log_index{1}, raft_term{1}, {}, entry_kind::command, "t", {}, {client_id{1}, 9'007'199'254'740'991}};
+  CAF_CHECK(to_line(next).contains(R"("sequence":9007199254740991)"));
+  next.origin.sequence += 2;
+  auto line = to_line(next);
+  CAF_CHECK(line.contains(R"("sequence":"9007199254740993")"));
+  line.pop_back();
+  CAF_CHECK(parse_entry_line(line).value() == next);
+}
+
 CAF_TEST(a damaged line is rejected) {
   auto line = to_line({log_index{1}, raft_term{1}, {}, entry_kind::command, "t", bytes::copy("content")});
   for (std::size_t size = 0; size + 1 < line.size(); ++size)

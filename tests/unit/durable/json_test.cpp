@@ -5,6 +5,7 @@
 #include <cmath>
 #include <random>
 
+#include "actors/common/json_integers.hpp"
 #include "actors/durable/admin/json.hpp"
 #include "kommander/durable.hpp"
 #include "tests/support/openapi.hpp"
@@ -192,11 +193,11 @@ CAF_TEST(a bound that is finer than its field is rounded up) {
 }
 
 CAF_TEST(only the integers that JavaScript would round become strings over HTTP) {
-  CAF_CHECK_EQUAL(durable::quote_large_integers(R"({"a":[9007199254740991,9007199254740992,-9223372036854775808]})"),
+  CAF_CHECK_EQUAL(kommander::quote_large_integers(R"({"a":[9007199254740991,9007199254740992,-9223372036854775808]})"),
                   R"({"a":[9007199254740991,"9007199254740992","-9223372036854775808"]})");
   for (const std::string same : {R"(["\\","\",9007199254740993,",9007199254740993.0,1e+300,null])", "7", ""})
-    CAF_CHECK_EQUAL(durable::quote_large_integers(same), same);
-  CAF_CHECK_EQUAL(durable::quote_large_integers("18446744073709551615"), "\"18446744073709551615\"");
+    CAF_CHECK_EQUAL(kommander::quote_large_integers(same), same);
+  CAF_CHECK_EQUAL(kommander::quote_large_integers("18446744073709551615"), "\"18446744073709551615\"");
 }
 
 CAF_TEST(numbers keep all their bits) {

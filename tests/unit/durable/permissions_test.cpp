@@ -371,6 +371,29 @@ CAF_TEST(another credential does not get the result of an idempotency key) {
   }
 }
 
+CAF_TEST(the keys of an operator have an owner too) {
+  auto operators = client_of("administer");
+  repair_actor repair{.actor = ann, .kind = repair_kind::send, .message = "add", .key = "port"};
+  CAF_CHECK_EQUAL(call(operators.inspector(), repair).value().response, "2");
+  CAF_CHECK(post("administer", "actor-repairs/send/vault/ann?message=add", {{"Idempotency-Key", "http"}})
+              .starts_with(R"(200 {"response":3)"));
+  auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  durable::request_batch with_unoffered;
+  with_unoffered.actor = ann;
+  with_unoffered.client_id = with_unoffered.number = 1;
+  with_unoffered.deadline = now + 50s;
+  with_unoffered.requests = {{{"add", encode(add{})}, "batch"}, {{"audit_sum", encode(audit_sum{})}, std::nullopt}};
+  CAF_REQUIRE(call(port_for("administer"), task_for_ann(with_unoffered)).ok());
+  CAF_REQUIRE(call(bank->actor<vault>("ann"), peek{}).value() == 4);
+  auto writer = client_of("write");
+  for (const auto* key : {"port", "http", "batch"}) {
+    auto other = call(writer.actor<vault>("ann", idempotency_key{key}), add{});
+    CAF_CHECK(!other && other.error().code == status::key_conflict);
+    CAF_CHECK(call(operators.actor<vault>("ann", idempotency_key{key}), add{}).ok());
+  }
+  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 4);
+}
+
 CAF_TEST(only an inspector reads exceptions and the reasons of operators) {
   CAF_REQUIRE(call(bank->inspector(), repair_actor{{"vault", "eu/held"}, repair_kind::suspend, "PRIVATE reason"}).ok());
   for (const std::string name : {"write", "eu"}) {

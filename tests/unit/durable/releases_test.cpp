@@ -5,6 +5,7 @@
 
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/release/release_watcher.hpp"
+#include "actors/node/node_log.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -295,6 +296,28 @@ CAF_TEST(without partition 0 an accepted release restarts and a new one waits an
   x.network->lose(nullptr);
   x.wait_until([&] { return !reports_problem(x, 2, "partition 0"); }, "the release is accepted");
   CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 7);
+}
+
+CAF_TEST(a node does not trust its copy of the metadata from before a recovery) {
+  inspected_cluster x{release_of<older::purse>({.timeout = 5s}),
+                      {.adjust = [](raft_config& config) { config.replication_factor = 1; }}};
+  must(x.call<older::purse>("ann", older::add{5}));
+  x.run_for(10s);
+  auto node = x.leader_of(partition_id{1});
+  auto cluster = must(x.call(node, get_partition_map{})).cluster;
+  lose_partition_0(x);
+  x.crash(node);
+  must(x.start(node));
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1}, {.node = node})), 6);
+  x.crash(node);
+  x.scheduler.settle();
+  { // A recovery begins with this. The pause follows in partition 0, which has not committed it yet.
+    auto log = must(x.parts_of(node).wal());
+    must(add_former_cluster(*log, cluster));
+    must(write_cluster(*log, cluster + 1));
+  }
+  must(x.start(node));
+  CAF_CHECK(says(x.call<older::purse>("ann", older::add{1}, {.node = node}), "partition 0 has not confirmed"));
 }
 
 CAF_TEST(a release stays accepted if it lacks a newer type or has a retired one) {

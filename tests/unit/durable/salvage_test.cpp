@@ -290,4 +290,35 @@ CAF_TEST(an intent whose commit may be lost becomes a dead letter) {
   CAF_CHECK_EQUAL(must(restored->call<clerk>(receiver, get_outcomes{})), "shift: begun; ");
 }
 
+CAF_TEST(a recovery from a lagging log ends its lost asks and rebuilds the claims of a unique key) {
+  using namespace salvage_test;
+  std::string owner = "owner";
+  std::string label = "label";
+  while (x.partition_of<binder>(owner) != asker_partition)
+    owner += '+';
+  while (x.partition_of(durable::claim_bucket("binder", detail::ordered(label))) != receiver_partition)
+    label += '+';
+  x.move_leader(receiver_partition, 2);
+  ask("kept");
+  x.network->lose([](const raft_message& message) {
+    return message.partition == receiver_partition && without_disk(message.to) == raft_id{1};
+  });
+  ask("lost");
+  must(x.call<binder>(owner, finish_work{label}));
+  x.run_for(10s);
+  for (std::size_t node : {1, 2, 3})
+    x.crash(node);
+  x.scheduler.settle();
+  x.network->lose(nullptr);
+  must(recover_offline(x.parts_of(1).wal, {.survivor = raft_id{1}, .members = {}, .reason = "a test", .force = true}));
+  must(x.start(1));
+  x.run_for(10s);
+  x.await(x.ask<repair_result>(x.client(1).inspector(), repair_actor{{}, repair_kind::resume_cluster}));
+  x.run_for(10s);
+  must(x.call<clerk>(receiver, finish_work{"kept"}, {.node = 1}));
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(must(x.call<clerk>(asker, get_outcomes{}, {.node = 1})), "kept: done; lost: unknown; ");
+  CAF_CHECK(says(x.call<binder>("other", finish_work{label}, {.node = 1}), "the unique key by_label"));
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -229,8 +229,16 @@ CAF_TEST(a trace does not count against the output limit of a handler) {
         }
       },
       header);
-  // A timer without a trace stores an empty one before its id, so the traced run may fit a few more.
-  CAF_CHECK(counts.at(1) >= counts.at(0) && counts.at(1) < counts.at(0) + counts.at(0) / 100);
+  CAF_CHECK_EQUAL(counts.at(0), counts.at(1));
+}
+
+CAF_TEST(the id of a timer fits into the overhead of its change) {
+  auto row_with = [](std::uint64_t id) {
+    return encode(durable::timer_row{.message = {"hop", bytes{std::string(durable_message_bytes_max, 'x')}}, .id = id});
+  };
+  const durable::row_change largest{std::string(1000, 'n'), row_with(UINT64_MAX), true, std::chrono::years{4000}};
+  CAF_CHECK_LESS_OR_EQUAL(encode(largest).size(),
+                          largest.name.size() + row_with(0).size() + durable::change_overhead_bytes);
 }
 
 CAF_TEST(a trace does not leak within a batch and its id is in the history) {

@@ -107,6 +107,25 @@ struct club {
 
 struct club_without_keys : club {
   club_without_keys() : club{without_keys()} {}
+
+  /// Returns the nodes of the partitions 1 and 2. The first stays down, so that the backfill cannot end.
+  std::pair<std::size_t, std::size_t> add_keys_without_partition_1() {
+    auto owners_node = x.leader_of(partition_id{1});
+    auto buckets_node = x.leader_of(partition_id{2});
+    x.crash(owners_node);
+    x.crash(buckets_node);
+    x.install(buckets_node, with_keys());
+    must(x.start(buckets_node));
+    x.run_for(20s);
+    return {owners_node, buckets_node};
+  }
+
+  bool reports_refusals(std::size_t node) {
+    x.run_for(6s);
+    return std::ranges::any_of(must(x.call(node, get_diagnosis{})).findings, [](const finding& each) {
+      return each.code == finding_code::index_blocked && each.text.contains("refuses writes");
+    });
+  }
 };
 
 /// Its release declares the keys, and the test decides when the partition learns of them.
@@ -324,13 +343,7 @@ CAF_TEST(a lookup fails until each partition has backfilled the key) {
   auto email = email_in(partition_id{2});
   auto name = name_in(partition_id{1});
   must(store(name, {email}));
-  auto owners_node = x.leader_of(partition_id{1});
-  auto buckets_node = x.leader_of(partition_id{2});
-  x.crash(owners_node);
-  x.crash(buckets_node);
-  x.install(buckets_node, with_keys());
-  must(x.start(buckets_node));
-  x.run_for(20s);
+  auto [owners_node, buckets_node] = add_keys_without_partition_1();
   auto early = x.run(x.client(buckets_node).lookup(by_email, email));
   CAF_CHECK(code_of(early) == status::index_not_ready && says(early, "is still being built"));
   must(x.start(owners_node)); // with the older release
@@ -342,25 +355,30 @@ CAF_TEST(a new value waits until each partition has backfilled the key) {
   auto email = email_in(partition_id{2});
   auto twin = name_in(partition_id{2});
   must(store(name_in(partition_id{1}), {email}));
-  auto owners_node = x.leader_of(partition_id{1});
-  auto buckets_node = x.leader_of(partition_id{2});
-  x.crash(owners_node);
-  x.crash(buckets_node);
-  x.install(buckets_node, with_keys());
-  must(x.start(buckets_node));
-  x.run_for(20s);
+  auto [owners_node, buckets_node] = add_keys_without_partition_1();
   auto early = x.call<member>(twin, set_profile{{email}}, {.node = buckets_node});
   CAF_CHECK(code_of(early) == status::index_not_ready && says(early, "by_email"));
-  auto has_finding = [&] {
-    x.run_for(6s);
-    return std::ranges::any_of(must(x.call(buckets_node, get_diagnosis{})).findings,
-                               [](const finding& each) { return each.text.contains("refuses writes"); });
-  };
-  CAF_CHECK(has_finding());
+  CAF_CHECK(reports_refusals(buckets_node));
   must(x.start(owners_node));
   x.run_for(20s);
   CAF_CHECK(has_code(store(twin, {email}).error(), by_email));
-  CAF_CHECK(!has_finding());
+  CAF_CHECK(!reports_refusals(buckets_node));
+}
+
+CAF_TEST(a finding also names the refusal of a participant) {
+  auto coordinator = name_in(partition_id{2});
+  auto participant = coordinator + '+';
+  while (x.partition_of<member>(participant) != partition_id{2})
+    participant += '+';
+  const set_profiles order{{}, {{participant, {email_in(partition_id{2})}}}};
+  auto [owners_node, buckets_node] = add_keys_without_partition_1();
+  CAF_CHECK(!reports_refusals(buckets_node));
+  CAF_CHECK(code_of(x.call<member>(coordinator, order, {.node = buckets_node})) == status::index_not_ready);
+  CAF_CHECK(reports_refusals(buckets_node));
+  must(x.start(owners_node));
+  x.run_for(20s);
+  CAF_CHECK(x.call<member>(coordinator, order).ok());
+  CAF_CHECK(!reports_refusals(buckets_node));
 }
 
 CAF_TEST(a release that predates a key enforces it) {

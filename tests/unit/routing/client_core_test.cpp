@@ -780,6 +780,19 @@ CAF_TEST(a late response to a read is ignored after its key has moved) {
   CAF_CHECK(x.end().partition == q);
 }
 
+CAF_TEST(a write that may be applied is not retried where its key has moved without sessions) {
+  auto x = client::ready();
+  x.write(50);
+  x.respond(x.next(), status::proposal_timeout);
+  x.respond(x.next(), status::partition_moved);
+  auto map = std::make_shared<partition_map>(*two_partitions(2, 40));
+  map->operations.emplace_back().target = q;
+  map->operations.back().application_moves_data = true;
+  map->format = 3; // raised after the move
+  x.refresh(map);
+  CAF_CHECK(x.sends().empty() && x.end().code == status::session_expired);
+}
+
 CAF_TEST(a rejection after an attempt without a response has an unknown outcome) {
   auto x = client::ready();
   x.write(5);

@@ -2,6 +2,7 @@
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
+#include "net/http/api/json.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/sequences.hpp"
 #include "tests/unit/net/http/support.hpp"
@@ -58,6 +59,19 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
   CAF_CHECK(cluster["partitions"]["leader"] == (json{0, 0}));
   CAF_CHECK(cluster["members"][0]["leads"] == 2);
   CAF_CHECK_EQUAL(count_findings(cluster["findings"]), 0);
+}
+
+CAF_TEST(an integer that JavaScript would round is a string in both directions) {
+  CAF_CHECK_EQUAL(net::text_of({9'007'199'254'740'991, 9'007'199'254'740'993}),
+                  "[9007199254740991,\"9007199254740993\"]\n");
+  auto sequence = kommander::test::sequence_of(1);
+  auto propose_as = [&](const json& sender) {
+    return post(client, "/v1/partitions/1/propose",
+                {{"key", "k"}, {"payload", "x"}, {"client", sender}, {"sequence", sequence}});
+  };
+  auto first = propose_as("9007199254740993");
+  CAF_CHECK_EQUAL(first.status, 200);
+  CAF_CHECK(propose_as(9'007'199'254'740'993U).content["index"] == first.content["index"]);
 }
 
 CAF_TEST(an entry is proposed and the state machine serves a query) {

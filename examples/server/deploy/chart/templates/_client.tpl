@@ -1,4 +1,5 @@
-{{/* The volume of a container that only runs kommanderctl. It has one client's files, and no node's key. */}}
+{{/* The volume of a container that only runs kommanderctl. It has no node's key, and only the credential `jobs`.
+If the Secret lacks its files, run `kommanderctl credential add DIRECTORY jobs --permission backup`, and update the Secret. */}}
 {{- define "kommander.client-volume" -}}
 name: client
 secret:
@@ -7,6 +8,6 @@ secret:
   items:
     - {key: authority.pem, path: authority.pem}
     {{- range list "conf" "client.pem" "client.key" }}
-    - {key: {{ $.Release.Name }}-0.{{ . }}, path: {{ $.Release.Name }}-0.{{ . }}}
+    - {key: jobs.{{ . }}, path: jobs.{{ . }}}
     {{- end }}
 {{- end }}

@@ -22,7 +22,7 @@ spec:
               command: [bash, -euo, pipefail, -c, {{ .Values.backup.command | quote }}]
               env:
                 - {name: KOMMANDER_NODES, value: "{{ .Release.Name }}-client:7101"}
-                - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/{{ .Release.Name }}-0.conf}
+                - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/jobs.conf}
                 {{- range .Values.backup.env }}
                 - {{ toJson . }}
                 {{- end }}

@@ -24,7 +24,7 @@ spec:
             - {name: REPLICAS, value: {{ int .Values.replicas | quote }}}
             - {name: CURRENT, valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-members, key: replicas, optional: true}}}
             - {name: KOMMANDER_NODES, value: "{{ .Release.Name }}-client:7101"}
-            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/{{ .Release.Name }}-0.conf}
+            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/jobs.conf}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           resources:
             requests: {cpu: 10m, memory: 64Mi}

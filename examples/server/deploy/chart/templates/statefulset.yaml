@@ -38,7 +38,7 @@ spec:
             - {name: COMMAND, value: {{ .Values.restore.command | quote }}}
             - {name: UNTIL, value: {{ .Values.restore.until | quote }}}
             - {name: KOMMANDER_NODES, value: "{{ .Release.Name }}-client:7101"}
-            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/{{ .Release.Name }}-0.conf}
+            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/jobs.conf}
             {{- range .Values.backup.env }}
             - {{ toJson . }}
             {{- end }}
