@@ -22,6 +22,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -475,6 +476,19 @@ private:
   std::atomic<detail::invocation*> invocation_ = nullptr;
 };
 
+/// The result of `table::list`: a `std::vector` that can also be piped into a view, as in `list(10) | std::views::keys`.
+template <class Element>
+struct row_list : std::vector<Element> {
+  using std::vector<Element>::vector;
+  using std::vector<Element>::operator=;
+
+  /// `list` returns a constant, so that changing a copy does not compile. A standard view cannot own a constant.
+  template <class Adaptor>
+  friend auto operator|(const row_list&& rows, Adaptor&& adaptor) {
+    return std::views::as_const(std::vector<Element>(rows)) | std::forward<Adaptor>(adaptor);
+  }
+};
+
 /// An ordered map for large state, stored and loaded row by row. It must be a direct member of a durable actor and
 /// works only inside a handler. `Key` is an integer, enum, duration, time point, `std::string`, or a pair or tuple of these. `Value`
 /// is any encodable type. Accessors return read-only copies: assign one to a variable, change it and `put` it back.
@@ -523,20 +537,20 @@ public:
   };
 
   /// Returns the elements in a range of keys: `list({.until = now, .limit = 20, .reverse = true})`.
-  [[nodiscard]] const std::vector<element> list(const range& keys) const {
+  [[nodiscard]] const row_list<element> list(const range& keys) const {
     detail::table_scan scan{.limit = keys.limit, .reverse = keys.reverse};
     if (keys.from)
       scan.first = detail::ordered(*keys.from);
     if (keys.until)
       scan.end = detail::ordered(*keys.until);
-    std::vector<element> found;
+    row_list<element> found;
     for (const auto& [key, value] : list_rows(std::move(scan)))
       found.emplace_back(detail::from_ordered<Key>(key, in()), detail::unpack<Value>(value, in()));
     return found;
   }
 
   /// Returns up to `limit` elements in key order, starting at `from` if it is set.
-  [[nodiscard]] const std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
+  [[nodiscard]] const row_list<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
     return list(range{.from = from, .limit = limit});
   }
 
@@ -891,7 +905,7 @@ enum class repair_kind : std::uint8_t {
   /// Discards pending effects. They start no further attempt, and end as unknown if the actor awaits their outcome.
   purge_effects,
   purge_timers, ///< Cancels timers.
-  /// Ends the pause after a restore (docs/operations/backup.md), and does nothing otherwise. It ignores `actor`.
+  /// Ends the pause after a restore (docs/operations/disaster-recovery.md), and does nothing otherwise. It ignores `actor`.
   resume_cluster,
 };
 
@@ -903,7 +917,7 @@ std::string_view to_string(repair_kind x) noexcept;
 struct repair_actor {
   durable_id actor;                        ///< For `suspend` and `resume`, an empty name selects the whole type.
   repair_kind kind = repair_kind::suspend; ///< The operation. It ignores the fields that do not name it.
-  std::string reason = {};                 ///< `suspend`: shown to callers and in findings; up to 1,024 bytes.
+  std::string reason = {};                 ///< `suspend`: shown to operators and in findings; up to 1,024 bytes.
   std::string message = {}; ///< `send`: the type name of the message. For effects and timers, a filter on that name.
   std::string content = {}; ///< `set`, `send`: a JSON object.
   /// `set` (required), `destroy`: the expected `actor_details::version`, or 0 for an actor without a state. A mismatch
@@ -915,6 +929,7 @@ struct repair_actor {
   std::uint64_t limit = inspection_page_max; ///< Any purge: the maximum number of items, 1 to `inspection_page_max`.
   std::string after =
     {}; ///< `purge_effects`, `purge_timers`: the previous `repair_result::next`. Empty starts at the first.
+  std::uint64_t key_owner = 0; ///< `send`: the `caller::key_owner`. The node's port sets it.
 };
 
 /// A discarded message. It is *possibly delivered*: its receiver may have handled it, or may still do so.
@@ -993,7 +1008,7 @@ struct actor_counts {
   std::vector<type_counts> types; ///< Every type that some leader knows or stores, sorted.
   /// Set while the cluster is paused: the time of the restored backup, or of the recovery, since 1970.
   std::optional<std::chrono::milliseconds> paused_backup_time = {};
-  bool is_backup_inconsistent = false; ///< True during that pause if the backup is an inconsistent salvage.
+  bool is_backup_inconsistent = false; ///< True during that pause after an inconsistent salvage, or a recovery.
 };
 
 // For `call` and `ask`; see kommander/call.hpp.
@@ -1206,7 +1221,7 @@ public:
 
   /// Returns the query for one page of the names that match a condition (docs/reference/durable-indexes.md):
   /// `blog.find(by_tag("dragons"), {.limit = 20}).get()`. It sees all writes that were acknowledged before it began, and
-  /// fails rather than leave out a partition. While the index is being built, it fails with `no_worker`.
+  /// fails rather than leave out a partition. While the index is being built, it fails with `index_not_ready`.
   template <class T, class Key>
   durable_query<actor_page> find(const index_condition<T, Key>& condition, page_options page = {}) const {
     auto convert = [](detail::query_rows& found) { return actor_page{std::move(found.names), std::move(found.next)}; };
@@ -1233,7 +1248,7 @@ public:
 
   /// Returns the query for the name of the actor that has these values, one for each field of the key. The result is unset
   /// if none has: `users.lookup(by_email, "ann@example.org").get()`. It is linearizable, and asks one partition. Fails with
-  /// `no_worker` while the key is being built, and with `errored` if several actors had these values before it existed.
+  /// `index_not_ready` while the key is being built, and with `errored` if several actors had these values before it existed.
   template <class T, class... Keys, class... Values>
   durable_query<std::optional<std::string>> lookup(const unique_key<T, Keys...>& key, const Values&... values) const {
     static_assert(sizeof...(Values) >= sizeof...(Keys), "a lookup needs a value for each field of the unique key");

@@ -87,6 +87,17 @@ CAF_TEST(a lone actor shows its tables and messages and timers and effects) {
   CAF_CHECK_EQUAL(x.notes(), "back from bob: full");
 }
 
+CAF_TEST(the rows of a table can be piped into a view and still be used as a vector) {
+  lone_probe x;
+  must(x.run([](probe& self, context&) { self.rows.put(1, "one"), self.rows.put(2, "two"); }));
+  const auto& rows = x.state().rows;
+  CAF_CHECK((rows.list(5) | std::views::values | std::views::join | std::ranges::to<std::string>()) == "onetwo");
+  auto copy = rows.list(5);
+  std::ranges::reverse(copy);
+  std::vector<decltype(copy)::value_type> plain = copy;
+  CAF_CHECK(plain.front().second == "two" && encode(copy) == encode(plain));
+}
+
 CAF_TEST(an exception undoes all that the handler of a lone actor has done) {
   lone_probe x;
   must(x.run([](probe& self, context& here) { self.rows.put(1, "old"), here.send_after("old", 1s, note{"old"}); }));
