@@ -145,8 +145,8 @@ private:
       });
   }
 
-  /// `done` runs before any waiting message, so a job that it starts is the next one.
-  void run(access needed, std::function<void(saved_object&)> work, std::function<void(const caf::error&)> done) {
+  /// `on_done` runs before any waiting message, so a job that it starts is the next one.
+  void run(access needed, std::function<void(saved_object&)> work, std::function<void(const caf::error&)> on_done) {
     is_object_lent_ = is_object_lent_ || needed == access::object;
     auto saved = std::make_shared<std::optional<snapshot_saved>>();
     auto job = [saved, own = object_, work = std::move(work)] {
@@ -154,9 +154,9 @@ private:
       *saved = own->saved();
     };
     pool_->request(*this, pool_key_, std::move(job),
-                   [this, needed, saved, done = std::move(done)](const caf::error& error) {
+                   [this, needed, saved, on_done = std::move(on_done)](const caf::error& error) {
                      saved_ = saved->value_or(saved_);
-                     done(error);
+                     on_done(error);
                      if (needed == access::object)
                        take_object_back();
                    });

@@ -113,13 +113,13 @@ void saved_object::write_file(bool is_for_export) {
                                          file_.image_bytes, directory_->path().string(), available)};
   try {
     auto& file = written_.emplace(*directory_, partition_, "save");
-    std::uint64_t digest = 0;
-    write_image(file, [&](std::ostream& out) { digest = object_->save(out, is_for_export); });
+    write_image(file, [this](std::ostream& out) { object_->save(out); });
     label_.image_bytes = file.size();
     write_label(file, label_);
     written_facts_ = facts_of(label_);
+    written_shape_ = is_for_export ? object_->digested_shape() : nullptr;
     if (is_for_export)
-      written_facts_.digest = digest;
+      written_facts_.digest = object_->digest();
   } catch (...) {
     written_.reset();
     throw;
@@ -130,6 +130,9 @@ void saved_object::publish() {
   if (!written_)
     return;
   try {
+    if (written_shape_ != nullptr)
+      written_facts_.digest =
+        detail::trimmed_digest(written_shape_, read_saved_bytes(written_->path(), written_facts_.image_bytes));
     written_->publish();
   } catch (...) {
     written_.reset();

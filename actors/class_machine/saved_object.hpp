@@ -90,6 +90,8 @@ private:
   bool has_thrown_ = false;                        ///< The last entry has thrown, and may be half applied.
 
   file_facts file_, written_facts_;
+  detail::shape_source written_shape_ =
+    nullptr; ///< If set, `publish` computes the digest, so that no entry waits for it.
   std::optional<unfinished_file> written_, import_;
   std::map<std::uint64_t, image_reader> exports_; ///< By session.
 };

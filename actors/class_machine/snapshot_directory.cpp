@@ -22,8 +22,7 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view finished_extension = ".snapshot", unfinished_extension = ".unfinished";
 
-/// The log's syncs would wait behind a gigabyte of dirty pages, so a file is written back in steps of this size.
-constexpr std::uint64_t write_back_bytes = std::uint64_t{8} << 20;
+constexpr std::uint64_t step_bytes = std::uint64_t{8} << 20;
 
 [[noreturn]] void fail_on_file(std::string_view action, const fs::path& path, int error = errno) {
   throw std::system_error{error, std::generic_category(), fmt::format("cannot {} '{}'", action, path.string())};
@@ -109,21 +108,27 @@ unfinished_file::~unfinished_file() {
 
 void unfinished_file::append(std::string_view data) {
   while (!data.empty() && write_error_ == 0) {
-    auto written = ::write(descriptor_, data.data(), std::min<std::size_t>(data.size(), write_back_bytes));
+    auto written = ::write(descriptor_, data.data(), std::min<std::size_t>(data.size(), step_bytes));
     if (directory_.is_closing || (written < 0 && errno != EINTR))
       write_error_ = directory_.is_closing ? ECANCELED : errno;
     if (written <= 0)
       continue;
     data.remove_prefix(static_cast<std::size_t>(written));
     size_ += static_cast<std::uint64_t>(written);
-    if (size_ - written_back_ >= write_back_bytes) // only a hint, so `publish` reports any error
-      ::sync_file_range(descriptor_, static_cast<off_t>(std::exchange(written_back_, size_)), 0, SYNC_FILE_RANGE_WRITE);
   }
   if (write_error_ != 0)
     fail_on_file("write", path_, write_error_);
 }
 
 void unfinished_file::publish() {
+  // One sync of a gigabyte would fill the disk's queue, and the log's syncs would wait behind it.
+  constexpr auto and_wait = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+  for (std::uint64_t offset = 0; offset + step_bytes < size_; offset += step_bytes) {
+    if (directory_.is_closing)
+      fail_on_file("sync", path_, ECANCELED);
+    if (::sync_file_range(descriptor_, static_cast<off_t>(offset), step_bytes, and_wait) != 0 && errno != ENOSYS)
+      fail_on_file("sync", path_); // the next sync would not report this error again
+  }
   if (::fdatasync(descriptor_) != 0)
     fail_on_file("sync", path_);
   fs::rename(path_, target_);

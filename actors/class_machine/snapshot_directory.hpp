@@ -71,7 +71,6 @@ private:
   int descriptor_;
   int write_error_ = 0;
   std::uint64_t size_ = 0;
-  std::uint64_t written_back_ = 0; ///< The kernel has been asked to write the bytes before this position.
 };
 
 } // namespace kommander::snapshots

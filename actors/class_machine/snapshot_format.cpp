@@ -160,6 +160,11 @@ void load_image(const std::filesystem::path& path, std::uint64_t image_bytes,
                              "it must read all that save writes"};
 }
 
+std::string read_saved_bytes(const std::filesystem::path& path, std::uint64_t image_bytes) {
+  auto file = open_at(path, image_heading.size());
+  return read_exactly(file, path, image_bytes - image_heading.size() - checksum_bytes);
+}
+
 image_reader::image_reader(std::filesystem::path path, std::uint64_t image_bytes)
   : path_{std::move(path)},
     file_{open_at(path_, 0)},

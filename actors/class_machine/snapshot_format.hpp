@@ -42,6 +42,9 @@ snapshot_label read_label(const std::filesystem::path& path);
 void load_image(const std::filesystem::path& path, std::uint64_t image_bytes,
                 const std::function<void(std::istream&, std::uint64_t size)>& load);
 
+/// Returns the bytes that `save` has written, without verifying them.
+std::string read_saved_bytes(const std::filesystem::path& path, std::uint64_t image_bytes);
+
 /// Reads an image in chunks, even if the file is replaced meanwhile.
 class image_reader {
 public:

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <bit>
+#include <ostream>
 #include <stdexcept>
 
 #include <spdlog/fmt/fmt.h>
@@ -23,14 +24,6 @@ std::string too_much_memory(std::uint64_t memory, std::uint64_t size) {
          + " bytes of data allow only " + std::to_string(elements_memory_max(size));
 }
 
-/// Call before appending `size` bytes. A value that outgrows the small-string buffer usually needs just one allocation,
-/// and the fields after a large string need no further one.
-void reserve_with_slack(std::string& out, std::size_t size) {
-  constexpr std::size_t slack = 96;
-  if (auto needed = out.size() + size; needed > out.capacity())
-    out.reserve(std::max(needed + slack, 2 * out.capacity()));
-}
-
 } // namespace
 
 // -- value_writer ---------------------------------------------------------------------------------------------------
@@ -41,9 +34,24 @@ void throw_unlisted_number(const char* type, const std::string& number) {
                                       number, type)};
 }
 
+/// Call before appending `size` bytes. A value that outgrows the small-string buffer usually needs just one allocation,
+/// and the fields after a large string need no further one.
+inline void value_writer::make_room(std::size_t size) {
+  constexpr std::size_t slack = 96, piece_bytes = std::size_t{64} << 10;
+  if (out_.size() + size <= out_.capacity())
+    return;
+  if (overflow_ != nullptr && unsorted_ == 0 && out_.size() >= piece_bytes) {
+    *overflow_ << out_;
+    overflowed_ += out_.size();
+    out_.clear();
+  }
+  if (auto needed = out_.size() + size; needed > out_.capacity())
+    out_.reserve(std::max(needed + slack, 2 * out_.capacity()));
+}
+
 void value_writer::put_unsigned(std::uint64_t value) {
   auto bits = static_cast<std::size_t>(std::bit_width(value | 1));
-  reserve_with_slack(out_, (bits + 6) / 7);
+  make_room((bits + 6) / 7);
   byte_writer{out_}.put_varint(value);
 }
 
@@ -53,14 +61,14 @@ void value_writer::put_signed(std::int64_t value) {
 }
 
 void value_writer::put_fixed(std::uint64_t value, std::size_t size) {
-  reserve_with_slack(out_, sizeof value);
+  make_room(sizeof value);
   byte_writer{out_}.put_fixed64(value);
   out_.resize(out_.size() - sizeof value + size);
 }
 
 void value_writer::put_text(std::string_view value) {
   put_unsigned(value.size());
-  reserve_with_slack(out_, value.size());
+  make_room(value.size());
   out_.append(value);
 }
 
@@ -85,11 +93,12 @@ void value_writer::sort_elements(const std::vector<std::size_t>& starts) {
   std::ranges::sort(elements);
   for (const auto& element : elements)
     out_ += element;
+  --unsorted_;
 }
 
 bytes value_writer::finish() {
-  if (memory_ > elements_memory_max(out_.size()))
-    throw std::length_error{"cannot encode the value: " + too_much_memory(memory_, out_.size())
+  if (auto size = overflowed_ + out_.size(); memory_ > elements_memory_max(size))
+    throw std::length_error{"cannot encode the value: " + too_much_memory(memory_, size)
                             + "; split it, or leave out the empty elements"};
   return bytes{std::move(out_)};
 }

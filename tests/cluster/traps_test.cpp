@@ -244,6 +244,23 @@ CAF_TEST(a state machine that does not store its cluster id is found) {
   CAF_CHECK(contains(violations_of(start, clear), "durable_state::cluster is 8"));
 }
 
+CAF_TEST(the kit stops a state machine that returns no cluster id as a real node does) {
+  auto without_id = []() -> full_state_machine::behavior_type {
+    return {[](const apply_entries&) { return applied{}; },
+            no_queries,
+            [](const get_durable_index&) { return durable_state{}; },
+            [](const export_state&) { return state_chunk{}; },
+            [](const end_export&) {},
+            [](const import_state&) { return import_result{}; },
+            [](const abort_import&) {},
+            [](const drop_partition&) {}};
+  };
+  test_cluster x{[&](caf::actor_system& system, std::size_t) -> machine_handle { return system.spawn(without_id); }};
+  x.start_all();
+  auto replica = x.respond(1, get_partition_status{system_partition});
+  CAF_CHECK(contains(replica.failure, "durable_state::cluster is 0"));
+}
+
 CAF_TEST(a plain state machine that skips its stored entries is found) {
   std::map<std::size_t, std::shared_ptr<log_index>> stored;
   auto start = [&](caf::actor_system& system, std::size_t number) -> machine_handle {

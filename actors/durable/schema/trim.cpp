@@ -17,6 +17,8 @@ using field_counts = std::map<const shape*, std::size_t>;
 /// A reader's memory limit shrinks with the data, down to 64 MiB. The other half is for fields of later releases.
 constexpr std::uint64_t trimmed_memory_max = std::uint64_t{32} << 20;
 
+constexpr std::size_t digested_run_bytes = 4096;
+
 /// Copies an encoded value without some trailing fields of its structs. Safe on untrusted input.
 struct field_trimmer {
   detail::value_reader in;
@@ -26,6 +28,7 @@ struct field_trimmer {
   std::string_view pending = in.rest();
   std::string out = {};
   std::uint64_t memory = 0;
+  bool only_digests = false; ///< If true, long runs of elements are replaced by their hash, so that `out` stays short.
 
   /// Returns true if the value is zero. `defaults` is null where the reader constructs a fresh value.
   bool copy(const shape& type, const zero_map* defaults = nullptr) {
@@ -66,8 +69,12 @@ struct field_trimmer {
   bool copy_elements(const shape& type) {
     auto count = in.get_count();
     auto is_zero = flush() || type.is == shape::form::array;
-    for (memory += count * type.element_memory; count > 0 && in.ok(); --count)
+    auto start = out.size();
+    for (memory += count * type.element_memory; count > 0 && in.ok(); --count) {
       is_zero &= copy_parts(type, nullptr);
+      if (only_digests && out.size() - start > digested_run_bytes)
+        out.replace(start, out.size(), std::to_string(hash64(std::string_view{out}.substr(start))));
+    }
     return is_zero;
   }
 
@@ -383,8 +390,7 @@ bytes trim(shape_source type, const bytes& data) {
 }
 
 std::uint64_t trimmed_digest(shape_source type, std::string_view data) {
-  durable::field_trimmer trimmer{value_reader{data}};
-  trimmer.out.reserve(data.size());
+  durable::field_trimmer trimmer{.in = value_reader{data}, .only_digests = true};
   trimmer.copy(type());
   return hash64(trimmer.out);
 }

@@ -23,8 +23,13 @@ public:
   virtual applied apply(const apply_entries& committed) = 0;
   [[nodiscard]] virtual bytes query(const machine_query& request) const = 0;
 
-  /// Returns the `state_chunk::digest` if `wants_digest` is set, and otherwise 0.
-  virtual std::uint64_t save(std::ostream& out, bool wants_digest) const = 0;
+  virtual void save(std::ostream& out) const = 0;
+
+  /// Returns the class's own digest, or 0 if it has none.
+  [[nodiscard]] virtual std::uint64_t digest() const = 0;
+
+  /// Null unless the digest must be computed from the saved fields.
+  [[nodiscard]] virtual shape_source digested_shape() const noexcept = 0;
 
   /// `in` has `size` bytes.
   virtual void load(std::istream& in, std::uint64_t size) = 0;
@@ -69,20 +74,27 @@ concept has_no_odd_query = serves_queries<const T> || !requires {
 };
 
 template <class T>
-class class_object final : public machine_object {
-public:
-  static constexpr bool uses_streams = saves_to_streams<const T> && loads_from_streams<T>;
+concept uses_streams = saves_to_streams<const T> && loads_from_streams<T>;
 
+/// Not in `class_object`, because a failed assertion there would cause further errors.
+template <class T>
+void check_class() {
   static_assert(applies_entries<T> || applies_versions<T>,
                 "this class has no public apply: give it a member function apply(const kommander::entry&)");
   static_assert(has_no_odd_query<T>,
                 "this query cannot be called: declare it as std::string query(const kommander::machine_query&) const");
-  static_assert(uses_streams || (has_fields<T> && !saves_to_streams<T> && !loads_from_streams<T>),
+  static_assert(uses_streams<T> || (has_fields<T> && !saves_to_streams<T> && !loads_from_streams<T>),
                 "this class cannot be saved: write KOMMANDER_FIELDS(type, members...) after it, or give it both "
                 "save(std::ostream&) const and load(std::istream&)");
   static_assert(has_digest<const T> || !has_digest<T>, "this digest may change the object: declare it const");
+}
 
-  explicit class_object(const std::function<T()>& make) : object_(make()) {}
+template <class T>
+class class_object final : public machine_object {
+public:
+  explicit class_object(const std::function<T()>& make) : object_(make()) {
+    check_class<T>();
+  }
 
   applied apply(const apply_entries& committed) override {
     return apply_each(committed, [&]([[maybe_unused]] const entry& next) {
@@ -100,23 +112,32 @@ public:
       throw std::logic_error{"it serves no queries: give its class a member query(const machine_query&) const"};
   }
 
-  std::uint64_t save([[maybe_unused]] std::ostream& out, [[maybe_unused]] bool wants_digest) const override {
-    if constexpr (uses_streams) {
+  void save([[maybe_unused]] std::ostream& out) const override {
+    if constexpr (uses_streams<T>) {
       object_.save(out);
     } else if constexpr (has_fields<T>) {
-      auto data = kommander::encode(object_);
-      out << data.view();
-      if (wants_digest && !has_digest<const T>)
-        return trimmed_digest(shape_of<T>, data.view());
+      value_writer writer{out};
+      detail::put_value(writer, object_);
+      out << writer.finish().view();
     }
+  }
+
+  [[nodiscard]] std::uint64_t digest() const override {
     if constexpr (has_digest<const T>)
-      return wants_digest ? object_.digest() : 0;
+      return object_.digest();
     else
       return 0;
   }
 
+  [[nodiscard]] shape_source digested_shape() const noexcept override {
+    if constexpr (has_fields<T> && !uses_streams<T> && !has_digest<const T>)
+      return shape_of<T>;
+    else
+      return nullptr;
+  }
+
   void load([[maybe_unused]] std::istream& in, [[maybe_unused]] std::uint64_t size) override {
-    if constexpr (uses_streams) {
+    if constexpr (uses_streams<T>) {
       object_.load(in);
     } else if constexpr (has_fields<T>) {
       std::string data(size, '\0');

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <iosfwd>
 #include <limits>
 #include <list>
 #include <map>
@@ -56,6 +57,9 @@ namespace kommander {
 
 template <class T>
 struct retired;
+
+template <class Element>
+struct row_list;
 
 } // namespace kommander
 
@@ -143,7 +147,7 @@ template <class Duration>
 inline constexpr bool is_system_time<std::chrono::sys_time<Duration>> = true;
 
 template <class T>
-concept is_sequence = is_instance<T, std::vector, std::deque, std::list>;
+concept is_sequence = is_instance<T, std::vector, std::deque, std::list, row_list>;
 
 template <class T>
 concept is_map = is_instance<T, std::map, std::unordered_map>;
@@ -268,6 +272,11 @@ void require_listed([[maybe_unused]] T value) {
 
 class value_writer {
 public:
+  value_writer() = default;
+
+  /// Passes a large value to `overflow` in pieces. `finish` then returns only the rest.
+  explicit value_writer(std::ostream& overflow) noexcept : overflow_{&overflow} {}
+
   void put_unsigned(std::uint64_t value);
   void put_signed(std::int64_t value);
   void put_fixed(std::uint64_t value, std::size_t size = 8);
@@ -285,6 +294,11 @@ public:
     return out_.size();
   }
 
+  /// Keeps all bytes from here on in memory, until the matching `sort_elements`.
+  void begin_unsorted() noexcept {
+    ++unsorted_;
+  }
+
   /// Sorts the last elements, which begin at these positions, by their bytes.
   void sort_elements(const std::vector<std::size_t>& starts);
 
@@ -294,8 +308,13 @@ public:
   bool takes_any_number = false; ///< True to describe defaults, where an enum may be 0 without such an enumerator.
 
 private:
+  void make_room(std::size_t size);
+
   std::string out_;
-  std::uint64_t memory_ = 0; ///< Nominal size of all elements.
+  std::ostream* overflow_ = nullptr;
+  std::uint64_t overflowed_ = 0; ///< Bytes that `overflow_` has received.
+  std::size_t unsorted_ = 0;     ///< Open unordered containers.
+  std::uint64_t memory_ = 0;     ///< Nominal size of all elements.
   std::size_t depth_ = 0;
 };
 
@@ -352,6 +371,7 @@ void put_value(value_writer& out, const T& value) {
     std::visit([&out](const auto& content) { detail::put_value(out, content); }, value);
   } else if constexpr (is_unordered<T>) {
     out.put_count(value.size(), detail::nominal_size<typename T::value_type>());
+    out.begin_unsorted();
     std::vector<std::size_t> starts;
     for (const auto& element : value) {
       starts.push_back(out.position());

@@ -120,6 +120,42 @@ CAF_TEST(the digest of fields ignores an appended one and finds a different valu
   CAF_CHECK(x.call(1, query{.partition = one}).error().message.contains("serves no queries"));
 }
 
+namespace {
+
+/// Each member is larger than the pieces in which a state is written.
+struct archive {
+  std::vector<std::string> ordered;
+  std::unordered_map<std::uint64_t, std::string> unordered;
+  std::string text;
+
+  void apply(const entry& next) {
+    for (std::uint64_t i = 0; i < 3000; ++i)
+      unordered[i] = ordered.emplace_back(std::string(50, 'x') + std::to_string(i));
+    text = std::string(200'000, 'y');
+    ordered[1500] += next.payload.view();
+  }
+};
+KOMMANDER_FIELDS(archive, ordered, unordered, text)
+
+} // namespace
+
+CAF_TEST(a state that is written in pieces has the usual encoding and a digest of all its parts) {
+  class_cluster x{class_cluster::with_fields, {.nodes = 1}};
+  std::set<std::uint64_t> digests;
+  for (const std::string payload : {"a", "b"}) {
+    auto machine = machine_of<archive>().spawn(*x.system, x.root / payload).value();
+    x.await(x.ask<durable_state>(machine.full, get_durable_index{one, 7}));
+    entry next{.index = log_index{1}, .term = {}, .time = {}, .type = {}, .payload = bytes{payload}};
+    x.await(x.ask<applied>(machine.plain, apply_entries{one, {next}}));
+    auto chunk = x.await(x.ask<state_chunk>(machine.full, export_state{one, 1, log_index{1}, {}, 1'000'000}));
+    archive expected;
+    expected.apply(next);
+    CAF_CHECK(chunk.last && chunk.data.view().contains(encode(expected).view()));
+    digests.insert(chunk.digest);
+  }
+  CAF_CHECK_EQUAL(digests.size(), 2U);
+}
+
 CAF_TEST(the first format of a snapshot file stays readable) {
   using namespace std::string_literals;
   const auto sample = "kommander.snapshot 1\n"

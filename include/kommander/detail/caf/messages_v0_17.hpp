@@ -1,7 +1,7 @@
 /// Leaner containers for our messages and their handlers. CAF 0.17 instantiates some sixty functions per message
 /// type in every file that sends it. These specializations behave the same but share nearly all of that code.
 ///
-/// They only speed up the build: without them, actor files take 20 % longer to compile (docs/benchmarks-optimizations.md).
+/// They only speed up the build: without them, actor files take 20 % longer to compile.
 #pragma once
 
 #include <string>
