@@ -3,7 +3,7 @@
 /// A writer has its own thread, so it would wake on the round's first write and sync only a few partitions at a time.
 /// Like a link, the collector is scheduled after the partitions that were runnable before it, so it needs no timer.
 ///
-/// It exists only for speed: without it, 64 busy partitions commit 17 % less (docs/benchmarks-optimizations.md).
+/// It exists only for speed: without it, 64 busy partitions commit 17 % less.
 #pragma once
 
 #include "actors/wal_scheduler/wal_writer_actor.hpp"

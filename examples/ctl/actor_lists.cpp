@@ -1,4 +1,4 @@
-// Lists durable actors by name or through an index, and lists the indexes. See docs/operations/kommanderctl-find.md.
+// Lists durable actors by name or through an index, and lists the indexes. See docs/operations/kommanderctl-actors.md#finding-actors.
 #include "actor_api.hpp"
 #include "commands.hpp"
 #include "output.hpp"

@@ -1,4 +1,4 @@
-// `backup export`: writes the tables of `export_actors` to SQLite or as JSON lines. See docs/operations/kommanderctl-export.md.
+// `backup export`: writes the tables of `export_actors` to SQLite or as JSON lines. See docs/operations/kommanderctl-actors.md#exporting-to-sql.
 #include "backup_input.hpp"
 #include "commands.hpp"
 #include "interruption.hpp"

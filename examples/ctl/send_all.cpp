@@ -1,4 +1,4 @@
-// `actor send-all`: one message to many actors. See docs/operations/kommanderctl-send-all.md.
+// `actor send-all`: one message to many actors. See docs/operations/kommanderctl-actors.md#one-message-to-many-actors.
 //
 // No message is applied twice, for two reasons. One with a recorded result is never sent again. One without is sent again
 // with the same idempotency key, and only while the actor must still have that key.

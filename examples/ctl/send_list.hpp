@@ -1,4 +1,4 @@
-/// The input of `actor send-all --from`: names, or JSON lines with messages. See docs/operations/kommanderctl-send-all.md.
+/// The input of `actor send-all --from`: names, or JSON lines with messages. See docs/operations/kommanderctl-actors.md#one-message-to-many-actors.
 #pragma once
 
 #include "actor_api.hpp"

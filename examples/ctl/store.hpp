@@ -1,4 +1,4 @@
-/// Key-value store access for the commands of kommanderctl (docs/operations/kommanderctl-store.md).
+/// Key-value store access for the commands of kommanderctl (docs/operations/kommanderctl.md#the-key-value-store).
 #pragma once
 
 #include "options.hpp"

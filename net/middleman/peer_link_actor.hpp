@@ -40,7 +40,7 @@ struct link_settings {
   resolver look_up = resolve;
 };
 
-/// Spawns the link and attaches it to the gateway. net/README.md describes its connections.
+/// Spawns the link and attaches it to the gateway. docs/internals/link-protocol.md describes its connections.
 peer_link spawn_peer_link(caf::actor_system& system, link_settings settings);
 
 /// Calls `callback` once, on any thread, with the id of the node at `settings.peer.address`, or 0 if no node responds

@@ -1,5 +1,5 @@
 /* Two actors in different partitions each coordinate a transaction that enlists the other. Transaction t belongs to actor t, and 0
- * is the older one. A sent message stays available, so it may arrive at any time, repeatedly, or never. docs/internals/models-transactions.md maps each action to
+ * is the older one. A sent message stays available, so it may arrive at any time, repeatedly, or never. docs/internals/models.md#transactions maps each action to
  * the code. -DBUG=NAME seeds a bug. */
 
 #ifndef BUG

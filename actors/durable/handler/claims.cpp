@@ -1,4 +1,4 @@
-// A bucket's part in a transaction: it changes the claims to the values of unique keys (docs/internals/durable-unique-keys.md).
+// A bucket's part in a transaction: it changes the claims to the values of unique keys (docs/internals/durable-indexes.md#unique-keys).
 #include <algorithm>
 
 #include <spdlog/fmt/fmt.h>

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the Helm chart and the handbook's commands on a real Kubernetes, under load. See docs/internals/kubernetes-test.md.
+# Runs the Helm chart and the handbook's commands on a real Kubernetes, under load. See docs/internals/soak.md#kubernetes.
 set -euo pipefail
 if [ $# -lt 2 ] || [ -z "$1" ]; then
   echo "usage: $0 CONTEXT IMAGE [OPTION OF helm install]..." >&2

@@ -1,4 +1,4 @@
-/// More nodes give more capacity: splits by load, and the work of the busiest node (docs/benchmarks-scaling.md).
+/// More nodes give more capacity: splits by load, and the work of the busiest node (docs/benchmarks.md#more-nodes).
 #define CAF_SUITE durable_scaling
 
 #include "actors/common/node_local.hpp"

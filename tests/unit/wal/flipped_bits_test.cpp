@@ -149,7 +149,7 @@ CAF_TEST(no flipped bit in any file loses acknowledged entries silently) {
       restore(directory / "copy", damaged);
       auto result = open_and_compare(directory / "copy", crashed);
       ++outcomes[result];
-      // A damaged last write looks like an incomplete one. See wal/README.md.
+      // A damaged last write looks like an incomplete one. See docs/reference/wal.md.
       auto is_tail = name == newest && offset >= crashed.last_write_begins && offset < crashed.last_write_ends;
       if (result == outcome::lost || (result == outcome::last_write_cut && !is_tail))
         CAF_ERROR("a bit flipped at offset " << offset << " of " << name << " loses entries in silence");
