@@ -18,9 +18,11 @@ inline std::string quote_large_integers(std::string_view document) {
     size = document.find_first_of("\",:[]{} ", 1);
     if (std::string_view{",:[]{} "}.contains(document.front()))
       size = 1;
-    if (document.front() == '"')
-      for (size = 1; size < document.size() && document[size++] != '"';)
-        size += document[size - 1] == '\\' ? 1 : 0;
+    if (document.front() == '"') {
+      for (size = 1; size < document.size() && document[size] != '"';)
+        size += document[size] == '\\' ? 2 : 1;
+      ++size;
+    }
     auto token = document.substr(0, size);
     size = token.size();
     auto is_inexact = parse_number(token.substr(token.starts_with('-') ? 1 : 0)) > exact_integer_max;
