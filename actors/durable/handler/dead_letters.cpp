@@ -21,6 +21,11 @@ std::string describe_problem_row(const row_name& row, const bytes& value) {
   }
 }
 
+bool is_cancelled_effect(const dead_letter& dead) {
+  return dead.is_effect && dead.outcome && dead.outcome->kind == handler_kind::unknown
+         && dead.outcome->reason == cancelled_effect_reason;
+}
+
 } // namespace
 
 /// The row name includes the time, because an actor's numbering may restart.
@@ -35,6 +40,14 @@ void actor_batch::add_dead_letter(dead_letter content) {
 
 actor_response actor_batch::retry_dead_letter(const std::string& name, dead_letter dead) {
   trace_scope traced{handlers_.trace(), dead.trace};
+  // Emitting it again would make a call that the actor has withdrawn. The status is that of any outcome that stays a
+  // dead letter, so a program that retries all of them continues with the next.
+  if (is_cancelled_effect(dead) && !has_outcome_handler(dead.message))
+    return {status::handler_failed,
+            bytes{describe_actor(rows_.actor()) + " has cancelled the effect " + dead.message.type + " with the id "
+                  + dead.outcome->id
+                  + ", and has no handler for its outcome; a cancelled effect never runs again, so look up the id at "
+                    "its service, and delete the dead letter"}};
   if (try_emit_again(dead)) {
     rows_.erase(name);
     return {};

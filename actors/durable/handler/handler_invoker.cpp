@@ -387,7 +387,7 @@ void handler_invoker::cancel(std::string_view name) {
   } else if (auto row = find_effect(name)) {
     auto effect = rows_.load<effect_row>(*row).value();
     require_capacity(effect.effect.payload.size());
-    settle_effect(*row, effect, {handler_kind::unknown, "the effect was cancelled"}, staged_post_commit_);
+    settle_effect(*row, effect, {handler_kind::unknown, cancelled_effect_reason}, staged_post_commit_);
   }
 }
 

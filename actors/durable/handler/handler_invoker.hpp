@@ -45,6 +45,9 @@ enum class participation : std::uint8_t {
   remote, ///< It becomes an intent, which may never commit. So its effects are stored as due instead of being dispatched.
 };
 
+/// The reason in the outcome of a cancelled effect. Stored outcomes have no other mark of that, so it must never change.
+inline constexpr const char* cancelled_effect_reason = "the effect was cancelled";
+
 /// Truncates to 1,024 bytes.
 std::string truncate_reason(std::string reason);
 

@@ -215,6 +215,23 @@ CAF_TEST(an unhandled outcome is a dead letter whose retry keeps the id) {
   CAF_CHECK_EQUAL(x.rows_after_retention(""), "");
 }
 
+CAF_TEST(the retry of a dead letter does not run a cancelled effect) {
+  billing x{{.backoff = 1min}};
+  must(x.run([](context& here) { here.emit("name", fax{"f"}, idempotency_key{"order-17"}); }));
+  x.respond(0, outage);
+  must(x.run([](context& here) { here.cancel("name"); }));
+  x.run_for(10s);
+  auto dead = x.problems().at(0);
+  CAF_REQUIRE(dead.message == "unknown<fax>");
+  auto retried = x.retry(dead);
+  CAF_CHECK(code_of(retried) == status::handler_failed);
+  CAF_CHECK(says(retried, "has cancelled the effect fax with the id order-17"));
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(x.started(), "f");
+  must(x.discard(dead));
+  CAF_CHECK(x.problems().empty());
+}
+
 CAF_TEST(the retry of a failed outcome handler does not repeat the effect) {
   billing x;
   x.emit("a");
