@@ -9,12 +9,14 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <climits>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -43,6 +45,48 @@ class binary_output : public std::streambuf {
 fs::path temporary_directory() {
   const auto* configured = std::getenv("TMPDIR");
   return configured != nullptr && *configured != '\0' ? configured : "/var/tmp"; // /tmp is often in memory
+}
+
+/// Not a string, because a signal may still arrive while the static objects are destroyed.
+char staging_path[PATH_MAX];
+
+/// Uses only system calls, because a signal handler must not allocate. A backup has no subdirectories.
+void remove_staged_files() {
+  auto directory = ::open(staging_path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+  if (directory < 0)
+    return;
+  alignas(dirent64) char entries[4096];
+  for (ssize_t size = 0; (size = ::getdents64(directory, entries, sizeof entries)) > 0;) {
+    for (ssize_t offset = 0; offset < size;) {
+      const auto* file = reinterpret_cast<const dirent64*>(entries + offset);
+      ::unlinkat(directory, file->d_name, 0); // fails for "." and ".."
+      offset += file->d_reclen;
+    }
+  }
+  ::close(directory);
+}
+
+void remove_staging_and_end(int number) {
+  constexpr int passes_max = 8; // another thread may still create a file
+  for (auto pass = 0; pass < passes_max && ::rmdir(staging_path) != 0; ++pass)
+    remove_staged_files();
+  std::signal(number, SIG_DFL);
+  std::raise(number);
+  ::_exit(128 + number); // the first process of a container survives that signal
+}
+
+/// A piped backup is usually meant to be encrypted, so Ctrl-C or a job's timeout must not leave its plain files behind.
+/// A flag for an orderly end would not do, because the command may be blocked on its pipe.
+void remove_on_interruption(const std::string& directory) {
+  directory.copy(staging_path, sizeof staging_path - 1);
+  struct sigaction action {};
+  action.sa_handler = remove_staging_and_end;
+  action.sa_flags = SA_NODEFER; // or `raise` would wait for the handler to return
+  for (auto number : {SIGHUP, SIGINT, SIGTERM}) {
+    struct sigaction former {};
+    if (::sigaction(number, nullptr, &former) == 0 && former.sa_handler != SIG_IGN) // `nohup` must keep its effect
+      ::sigaction(number, &action, nullptr);
+  }
 }
 
 /// Keeps a node from starting on a data directory, even if this process is killed before it has written a log.
@@ -101,6 +145,7 @@ void create_piped_backup(const options& opts) {
     throw wrong_usage("- writes the backup to standard output: redirect that to a file or a pipe, and omit --json");
   std::signal(SIGPIPE, SIG_IGN); // an error instead, so that the scratch files are removed
   scratch_directory scratch{temporary_directory()};
+  remove_on_interruption(scratch.path());
   binary_output buffer;
   std::ostream output{&buffer};
   cluster_connection cluster{opts.connection};
@@ -157,6 +202,8 @@ void create_backup(const options& opts) {
 
 void verify_backup(const options& opts) {
   backup_input input{opts, temporary_directory()};
+  if (is_pipe(opts)) // otherwise the directory is the backup itself
+    remove_on_interruption(input.source.directory);
   backup_report report;
   auto checks_all = opts.until == 0 && !is_pipe(opts);
   if (!checks_all)

@@ -613,6 +613,33 @@ CAF_TEST(a piped backup that loses a partition to a merge says what to do) {
   });
 }
 
+CAF_TEST(an interrupted piped backup or check leaves no plain files behind) {
+  with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
+    run_script(servers,
+               "head -c 100000 /dev/zero >value; for i in $(seq 30); do kommanderctl put k$i --file value; done");
+    // Nobody reads the one pipe, and the other stalls within its first file, so neither command can finish.
+    run_script(servers, R"sh(set -e
+      kommanderctl backup create - >whole.tar
+      mkdir staging
+      mkfifo unread stalled
+      exec 3<>unread 4<>stalled
+      interrupt() {
+        until find staging -type f 2>/dev/null | grep partition >/dev/null; do sleep 0.1; done
+        kill -TERM "$1"
+        code=0
+        wait "$1" || code=$?
+        test "$code" = 143
+        rmdir staging
+      }
+      TMPDIR="$PWD/staging" kommanderctl backup create - >unread &
+      interrupt $!
+      mkdir staging
+      head -c 513 whole.tar >stalled
+      TMPDIR="$PWD/staging" kommanderctl backup check - <stalled &
+      interrupt $!)sh");
+  });
+}
+
 CAF_TEST(the empty cluster that follows a loss of all disks displaces no backup) {
   with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
     put_keys(servers, "k", 20);
