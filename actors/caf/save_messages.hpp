@@ -9,6 +9,7 @@ namespace kommander {
 struct save_snapshot {
   partition_id partition;
   log_index results_kept; ///< The file must have no results up to this index.
+  log_index removed;      ///< The last entry, if a rollback has removed it. The file then covers it too.
 };
 
 /// The response, once the file is durable.

@@ -73,7 +73,7 @@ private:
   void handle(const export_state& request, promise<state_chunk>& reply) {
     auto read = [request](saved_object& own) { return own.export_chunk(request); };
     if (request.cursor.empty())
-      save(&saved_object::write_for_export, reply, read);
+      save([index = request.index](saved_object& own) { own.write_for_export(index); }, reply, read);
     else
       respond_from_job(access::files, reply, read);
   }

@@ -22,7 +22,7 @@ void saved_object::require_object() const {
 applied saved_object::apply(const apply_entries& committed) {
   require_object();
   auto reply = object_->apply(committed);
-  has_thrown_ = reply.stop.has_value();
+  thrown_at_ = reply.stop ? reply.stop->rest.front().index : log_index{};
   if (auto count = committed.entries.size() - (reply.stop ? reply.stop->rest.size() : 0); count > 0)
     label_.index = committed.entries[count - 1].index;
   for (auto& result : reply.results) // a slice would pin the buffer of its entry until the next save
@@ -53,7 +53,7 @@ saved_object::file_facts saved_object::facts_of(const snapshot_label& label) {
 void saved_object::forget_all() {
   object_.reset();
   label_ = {};
-  has_thrown_ = false;
+  thrown_at_ = {};
   file_ = {};
   import_.reset();
   exports_.clear();
@@ -92,22 +92,31 @@ void saved_object::drop() {
 
 // -- saving -----------------------------------------------------------------------------------------------------------
 
+/// The replica moves past an entry that has thrown only after an operator has removed it, and so accepted this object.
+void saved_object::accept_removal(log_index handled) {
+  if (handled >= thrown_at_)
+    thrown_at_ = {};
+}
+
 void saved_object::write(const save_snapshot& request) {
+  accept_removal(request.removed);
+  label_.index = std::max(label_.index, request.removed);
   label_.results.add({}, request.results_kept);
   if (file_.index != label_.index || (file_.first_result && file_.first_result <= request.results_kept))
     write_file(/*is_for_export=*/false);
 }
 
-void saved_object::write_for_export() {
+void saved_object::write_for_export(log_index handled) {
+  accept_removal(handled);
   if (file_.index != label_.index || !file_.digest)
     write_file(/*is_for_export=*/true);
 }
 
 void saved_object::write_file(bool is_for_export) {
   require_object();
-  if (has_thrown_)
+  if (thrown_at_)
     throw std::runtime_error{"apply has thrown, so the object may hold half of an entry"};
-  // Running out of space halfway would take the log's last bytes too.
+  // A save that is bound to fail would pause the entries in vain.
   if (auto available = std::filesystem::space(directory_->path()).available; available < file_.image_bytes)
     throw std::runtime_error{fmt::format("a snapshot needs about {} bytes, but '{}' has only {}: free some space",
                                          file_.image_bytes, directory_->path().string(), available)};
@@ -184,7 +193,7 @@ import_result saved_object::finish_import(const import_state& last) try {
   import_.reset();
   object_ = std::move(fresh);
   label_ = std::move(label);
-  has_thrown_ = false;
+  thrown_at_ = {};
   file_ = facts_of(label_);
   return {true, {}, {}, saved().state_bytes};
 } catch (...) {

@@ -39,7 +39,7 @@ public:
 
   /// Like `write`, for an export. Its bytes come from this object, even if the file has the same index, or else `check`
   /// would not notice a faulty `load`.
-  void write_for_export();
+  void write_for_export(log_index handled);
 
   /// Replaces the object and the file, or neither.
   import_result finish_import(const import_state& last);
@@ -78,6 +78,7 @@ private:
   [[nodiscard]] std::unique_ptr<detail::machine_object> load(const std::filesystem::path& path,
                                                              std::uint64_t image_bytes) const;
   void require_object() const;
+  void accept_removal(log_index handled);
   void write_file(bool is_for_export);
   void forget_all();
 
@@ -87,7 +88,7 @@ private:
 
   std::unique_ptr<detail::machine_object> object_; ///< Null before `open`, and if that has failed.
   snapshot_label label_;                           ///< For the next file.
-  bool has_thrown_ = false;                        ///< The last entry has thrown, and may be half applied.
+  log_index thrown_at_;                            ///< If set, this entry has thrown, and may be half applied.
 
   file_facts file_, written_facts_;
   detail::shape_source written_shape_ =

@@ -9,6 +9,7 @@
 #include <charconv>
 #include <system_error>
 #include <thread>
+#include <utility>
 
 #include <spdlog/fmt/fmt.h>
 
@@ -26,6 +27,12 @@ constexpr std::uint64_t step_bytes = std::uint64_t{8} << 20;
 
 [[noreturn]] void fail_on_file(std::string_view action, const fs::path& path, int error = errno) {
   throw std::system_error{error, std::generic_category(), fmt::format("cannot {} '{}'", action, path.string())};
+}
+
+/// The size of a snapshot is not known in advance, and it must not take the last bytes from the log.
+bool has_little_space(const fs::path& directory) {
+  std::error_code unknown; // all sizes are then at their maximum
+  return fs::space(directory, unknown).available < 4 * step_bytes;
 }
 
 int open_locked(const fs::path& path, std::chrono::milliseconds patience) {
@@ -114,7 +121,9 @@ void unfinished_file::append(std::string_view data) {
     if (written <= 0)
       continue;
     data.remove_prefix(static_cast<std::size_t>(written));
-    size_ += static_cast<std::uint64_t>(written);
+    auto before = std::exchange(size_, size_ + static_cast<std::uint64_t>(written));
+    if (before / step_bytes != size_ / step_bytes && has_little_space(directory_.path()))
+      write_error_ = ENOSPC;
   }
   if (write_error_ != 0)
     fail_on_file("write", path_, write_error_);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <stdexcept>
 #include <string>
 
 #include "messages.hpp"
@@ -16,6 +17,8 @@ struct stock {
 
   std::string apply(const kommander::entry& next) {
     auto order = kommander::decode<change>(next.payload);
+    if (!order && order.error().code == kommander::status::unknown_fields)
+      throw std::runtime_error{order.error().message}; // halts: a newer node applies it
     if (!order)
       throw kommander::rejection{order.error().message};
     auto before = pieces_of(order->article);

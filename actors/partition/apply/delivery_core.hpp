@@ -78,6 +78,11 @@ public:
 
   void skip_outstanding();
 
+  /// Returns the state machine's last entry if that was skipped instead of applied, and otherwise 0.
+  [[nodiscard]] log_index removed_last_entry() const {
+    return never_applied_.contains(state_.last_delivered()) ? state_.last_delivered() : log_index{};
+  }
+
   /// Stops delivery and drops the waiting entries.
   void give_up() {
     delivery_abandoned_ = true;

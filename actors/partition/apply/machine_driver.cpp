@@ -238,21 +238,31 @@ void machine_driver::save(std::function<void(const failure_or<log_index>&)> on_d
   };
   // The address is that of the machine itself, because an application's wrapper does not know this message.
   auto machine = caf::actor_cast<saving_machine>(std::any_cast<caf::actor_addr>(handles.store->address));
-  ask<snapshot_saved>(machine, save_snapshot{replica_.id, results_kept}, on_response, on_error);
+  ask<snapshot_saved>(
+    machine, save_snapshot{replica_.id, results_kept, may_save() ? delivery.removed_last_entry() : log_index{}},
+    on_response, on_error);
 }
 
 // -- broken imports -------------------------------------------------------------------------------------------------
 
 void machine_driver::halt_for_broken_import(const std::optional<std::string>& thrown) {
-  if (!replica_.is_running() || awaits_rebuild() || halted_by(halt_cause::ended))
-    return;
-  auto reason = fmt::format(
+  halt_until_import(fmt::format(
     "{} threw while it imported a snapshot{}. Its state may be incomplete, so this node does not use it until an "
     "import "
     "succeeds. Fix the cause; {}",
     name(), thrown ? ": " + thrown->substr(0, quoted_bytes_max) : ", before this node restarted",
-    replica_.id ? "the import is retried automatically" : "then take the leader's state" + reseed_advice(replica_));
-  halt_.reset(); // the latest exception replaces an earlier one
+    replica_.id ? "the import is retried automatically" : "then take the leader's state" + reseed_advice(replica_)));
+}
+
+void machine_driver::halt_for_skipped_backup() {
+  halt_until_import(name() + " gets the leader's snapshot instead of the restored backup, and is not used until then"
+                    + (replica_.id ? "" : ". If that does not end, take the leader's state" + reseed_advice(replica_)));
+}
+
+void machine_driver::halt_until_import(std::string reason) {
+  if (!replica_.is_running() || awaits_rebuild() || halted_by(halt_cause::ended))
+    return;
+  halt_.reset(); // the latest reason replaces an earlier one
   is_state_untrusted = true;
   halt(halt_cause::broken_import, std::move(reason));
   report_stall();

@@ -132,9 +132,9 @@ public:
   /// True for a `class_machine`, which persists nothing until it is asked to.
   [[nodiscard]] bool saves_on_request() const noexcept;
 
-  /// True if the state machine holds all handled entries.
+  /// True if the state machine holds all handled entries, and no reseed is about to replace them.
   [[nodiscard]] bool may_save() const noexcept {
-    return delivering_ && !halt_ && !is_state_untrusted;
+    return delivering_ && !halt_ && !replica_.core().wants_snapshot();
   }
 
   /// Asks for a snapshot file, and passes on the durable index, unless the replica has stopped by then.
@@ -252,6 +252,9 @@ public:
   /// `thrown`: the exception's message. Unset: it was thrown before this start.
   void halt_for_broken_import(const std::optional<std::string>& thrown);
 
+  /// Likewise, because the leader's snapshot has interrupted the import of a restored backup.
+  void halt_for_skipped_backup();
+
   /// An import has replaced the whole state.
   void end_broken_import();
 
@@ -344,6 +347,7 @@ private:
   void watch_queries();
   void announce_stall(bool is_stalled, bool has_changed);
   void report_stall();
+  void halt_until_import(std::string reason);
   void lose_state(stored_state next, const std::string& cause);
   void send_to_machine(const caf::strong_actor_ptr& machine, caf::message request, cafx::response_handler on_response);
   void on_stopped(const applied& reply);

@@ -16,6 +16,9 @@ constexpr time_span compaction_backoff_max = std::chrono::seconds{30};
 /// A save pauses the entries even if it fails, so it is retried only this often.
 constexpr time_span save_backoff = std::chrono::seconds{30};
 
+/// On a disk that is nearly full, a save is worth its cost for a log that is this many times smaller than the snapshot.
+constexpr std::uint64_t urgent_save_divisor = 8;
+
 } // namespace
 
 compaction_core::compaction_core(const compaction_settings& options, const start& from)
@@ -24,7 +27,7 @@ compaction_core::compaction_core(const compaction_settings& options, const start
     record_index_{from.record_index},
     checkpoint_{from.checkpoint},
     handled_index_{from.record_index},
-    durable_index_{from.durable},
+    durable_index_{from.saves_on_request ? from.durable.value_or(log_index{}) : from.durable}, // never a checkpoint
     save_{.is_on_request = from.saves_on_request},
     sizes_{std::max(from.record_index, from.boundary)} {}
 
@@ -94,7 +97,8 @@ bool compaction_core::begin_save(std::uint64_t snapshot_bytes) {
   for (const auto& each : captures_)
     newest = each.index <= handled_index_ ? each.index : newest;
   captures_.remove_if([&](const state_snapshot& each) { return each.index > covered && each.index < newest; });
-  auto is_needed = erasure_.index > persisted ? newest >= erasure_.index : save_.bytes_since >= snapshot_bytes;
+  auto log_bytes_max = urgent_ ? snapshot_bytes / urgent_save_divisor : snapshot_bytes;
+  auto is_needed = erasure_.index > persisted ? newest >= erasure_.index : save_.bytes_since >= log_bytes_max;
   auto is_retry = save_.has_failed && newest > persisted;
   if (save_.is_running || save_.retry_at)
     return false;

@@ -84,6 +84,9 @@ public:
 
   /// True if the state should be captured now, without a checkpoint.
   [[nodiscard]] bool wants_capture() const noexcept {
+    // Even without compaction, only a state record frees the results that such a state machine keeps in memory.
+    if (save_.is_on_request && bytes_since_capture_ >= options_.compact_every_bytes)
+      return true;
     return (durable_index_ || internal_prefix_) && exceeds(entries_since_capture_, bytes_since_capture_);
   }
 

@@ -344,12 +344,11 @@ void snapshot_transfer::deliver_restored(restored_part part) {
                                                            + " does not import the state of the backup: " + cause
                                                            + ". Start the node with a state machine that imports it");
   };
-  auto is_replaced =
-    !received_parts_.empty() || import_.session() != 0; // the leader's snapshot replaces the whole state
-  if (is_replaced || part.offset == 0)
+  // The leader's snapshot replaces the whole state, but its transfer may still break off.
+  if (!received_parts_.empty() || import_.session() != 0)
+    return machine_.halt_for_skipped_backup();
+  if (part.offset == 0)
     restored_bytes_ = 0;
-  if (is_replaced)
-    return machine_.on_applied({});
   if (!machine_.handles.full)
     return reject("it is not a full_state_machine: use the state machine that has made the backup");
   if (part.offset != restored_bytes_)

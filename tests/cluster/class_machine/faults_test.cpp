@@ -153,6 +153,35 @@ CAF_TEST(an entry that throws halfway is never saved) {
   CAF_CHECK_EQUAL(x.read(victim, "page"), "once");
 }
 
+CAF_TEST(an idle partition is saved and exported after its last entry was removed) {
+  for (auto restarts : {false, true}) {
+    class_cluster x;
+    x.fill(5);
+    auto stuck = x.await(x.ask<propose_result>(x.node(x.leader_of(one)), writing("page", "bug")));
+    x.wait_until([&] { return x.call(1, rollback_proposal{one, stuck.ticket}).ok(); }, "the entry is removed");
+    x.scheduler.run_for(1s);
+    if (restarts)
+      x.restart_all();
+    x.read(1, "");
+    auto erased = x.call(1, erase_deleted{.timeout = 1min});
+    CAF_CHECK_EQUAL(erased ? "" : erased.error().message, "");
+    x.restart_all();
+    x.lose_disk(2);
+    for (std::size_t node : {1U, 2U, 3U})
+      CAF_CHECK_EQUAL(x.read(node, ""), "5");
+  }
+}
+
+CAF_TEST(a replica goes on saving after a reseed has failed) {
+  class_cluster x;
+  x.fill(5);
+  auto victim = x.follower();
+  x.seen[victim].on_load = run_out_of_memory;
+  CAF_REQUIRE(!x.call(victim, reseed{one}));
+  x.fill(100);
+  CAF_CHECK_GREATER(x.status_of(victim).first.value(), 50U);
+}
+
 CAF_TEST(an object refuses to export half of an entry) {
   class_cluster x{class_cluster::with_fields, {.nodes = 1}};
   observer seen;

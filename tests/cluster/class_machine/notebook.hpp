@@ -21,6 +21,8 @@ template <class Pages>
 std::string write_page(Pages& pages, const entry& next) {
   if (next.payload.view() == "no")
     throw rejection{"not on " + next.type};
+  if (next.payload.view() == "bug")
+    throw std::logic_error{"a bug"};
   if (!next.payload.empty())
     return pages[next.type] += next.payload.view();
   pages.erase(next.type);
@@ -199,9 +201,11 @@ public:
 
 private:
   static testing::cluster_options compacting(testing::cluster_options options) {
-    options.adjust = [](raft_config& config) {
+    options.adjust = [then = options.adjust](raft_config& config) {
       config.compact_every_operations = 20;
       config.log_tail_bytes_max = 0;
+      if (then)
+        then(config);
     };
     return options;
   }

@@ -63,6 +63,22 @@ CAF_TEST(a small state is saved at each compaction and an idle one never) {
   CAF_CHECK_EQUAL(leader.saves, 5U);
 }
 
+CAF_TEST(without compaction the log stays whole and old results are still released) {
+  auto keep_log = [](raft_config& config) {
+    config.compact_every_operations = 0;
+    config.compact_every_bytes = std::uint64_t{1} << 20;
+  };
+  class_cluster x{class_cluster::observed<bound_leaves>, {.nodes = 1, .adjust = keep_log}};
+  const std::string text(100'000, 'x');
+  for (auto i = 0; i < 100; ++i) {
+    x.propose_with_retry(one, "page", text);
+    x.propose_with_retry(one, "page", "");
+  }
+  CAF_REQUIRE_EQUAL(complaint_of(x), "");
+  CAF_CHECK_LESS(std::filesystem::file_size(x.file_of(1)), 20 * text.size());
+  CAF_CHECK_EQUAL(x.status_of(1).first.value(), 1U);
+}
+
 CAF_TEST(entries that the class never sees are compacted without a save) {
   class_cluster x;
   x.fill(1);

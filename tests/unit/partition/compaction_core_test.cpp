@@ -327,3 +327,24 @@ CAF_TEST(an idle log gives up its history at once) {
   CAF_CHECK_EQUAL(carry_out(x.core, x.boundary), 500u);
   CAF_CHECK(!x.core.is_due());
 }
+
+CAF_TEST(a save waits until the log has outgrown the snapshot unless the disk is nearly full) {
+  compaction_core plan{{},
+                       {.boundary = {}, .record_index = {}, .checkpoint = {}, .durable = {}, .saves_on_request = true}};
+  plan.committed(10, 1000);
+  plan.capture({log_index{10}, {}});
+  plan.handled(log_index{10}, {});
+  CAF_CHECK(!plan.begin_save(4000));
+  plan.set_urgent(true);
+  CAF_CHECK(plan.begin_save(4000));
+}
+
+CAF_TEST(a checkpoint does not stand in for a save) {
+  compaction_core plan{{},
+                       {.boundary = {}, .record_index = {}, .checkpoint = {}, .durable = {}, .saves_on_request = true}};
+  plan.committed(10, 1000);
+  plan.add_checkpoint(log_index{10});
+  plan.capture({log_index{10}, {}});
+  plan.handled(log_index{10}, {});
+  CAF_CHECK(!plan.next());
+}

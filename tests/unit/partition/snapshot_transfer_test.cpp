@@ -14,14 +14,14 @@ struct follower_fixture : test::copying_replica {
   }
 
   /// Receives a snapshot from node 2, with the bytes that a real export has made. Returns its index.
-  log_index receive_snapshot(std::uint32_t version = 1) {
+  log_index receive_snapshot(std::uint32_t version = 1, snapshot_session session = 1) {
     test::copying_replica source{
       {n1}, [=](partition_parts& own) { own.machine.version = own.initial_config.initial_machine_version = version; }};
     source.start();
     source.write("a");
     test::response_slot<state_part> part;
     source.submit(source.copies, copy_state{p, 1, 0, 4096}, part);
-    snapshot_chunk chunk{1, {part.value().index, raft_term{1}}, {}, {}, 0, part->data, 0, true};
+    snapshot_chunk chunk{session, {part.value().index, raft_term{1}}, {}, {}, 0, part->data, 0, true};
     chunk.digest = chain_digest(0, chunk);
     run([&] { replica.step(raft_message{p, n2, n1, raft_term{1}, chunk}); });
     return part->index;
@@ -65,6 +65,17 @@ CAF_TEST(an exception in the import of a backup stops the partition) {
   x.script->throws_at_import = true;
   x.run([&] { x.snapshots.deliver_restored({}); });
   CAF_CHECK(x.replica.failure().contains("out of memory"));
+}
+
+CAF_TEST(a replica that gives up a backup for a snapshot is halted until that has arrived) {
+  follower_fixture x;
+  snapshot_chunk first{1, {log_index{2}, raft_term{1}}, {}, {}, 0, bytes{"a"}, 0, false};
+  first.digest = chain_digest(0, first);
+  x.run([&] { x.replica.step(raft_message{x.p, x.n2, x.n1, raft_term{1}, first}); });
+  x.run([&] { x.snapshots.deliver_restored({}); });
+  CAF_CHECK(x.machine.has_broken_import() && x.machine.needs_reseed() && x.script->heard.empty());
+  x.receive_snapshot(1, 2);
+  CAF_CHECK(!x.machine.halted() && !x.machine.is_state_untrusted);
 }
 
 CAF_TEST(a snapshot of a higher version stops the partition before the state machine gets a part) {
