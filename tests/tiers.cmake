@@ -39,7 +39,7 @@ set(long_tests_of_durable_bugs # each tries seed after seed until it meets its b
     "the mixed workload finds bugs where features meet"
     "tests find bugs in unique keys")
 
-# Suites with actors that `run.sh --sanitize` and `--races` select: see README.md. CI runs the second list, so that list avoids
+# Suites with actors that `run.sh --sanitize` and `--races` select: see README.md. The second list must build quickly, so it avoids
 # test-process, which needs most of the examples built again. ctl_send_all runs whole servers.
 set(threaded_suites class_threads cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
     blocking_pool cluster_report_threads durable_handles wal_scheduler)

@@ -21,6 +21,7 @@ jobs:
       matrix:
         include:
           - {name: ci, command: sh .ci/run}
+          - {name: races, command: sh tests/run.sh --races}
           - {name: optimized, command: sh tests/release.sh optimized}
           - {name: sanitize, command: sh tests/run.sh --sanitize}
           - {name: fuzz, command: sh tests/fuzz/run.sh 60}

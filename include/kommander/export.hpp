@@ -1,5 +1,5 @@
 /// Reads the durable actors in a backup as tables with typed columns, from the stored schema and without the application.
-/// `kommanderctl backup export` writes them to SQLite or as JSON lines. docs/operations/kommanderctl-actors.md#exporting-to-sql describes the tables.
+/// `kommanderctl backup export` writes them to SQLite or as JSON lines. docs/operations/kommanderctl-actors.md describes the tables.
 #pragma once
 
 #include <atomic>
