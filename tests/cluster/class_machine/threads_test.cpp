@@ -106,8 +106,8 @@ CAF_TEST(a slow save causes no election and pauses no other partition) {
   CAF_REQUIRE(call(x.nodes[0], writing("", "first")));
   auto before = x.status_of(0);
   auto leader = without_disk(before.leader.id).value() - 1;
-  x.gates[leader].is_open =
-    false; // the followers stay healthy, so a leader that counted as hung would find a successor
+  // The followers stay healthy, so a leader that counted as hung would find a successor, after an election timeout.
+  x.gates[leader].is_open = false;
   std::atomic<int> acknowledged{1};
   std::jthread writer{[&] {
     auto request = writing("", "x");
@@ -116,7 +116,7 @@ CAF_TEST(a slow save causes no election and pauses no other partition) {
     for (; acknowledged < 200; ++acknowledged, ++request.sequence)
       wait_until([&] { return call(x.nodes[0], request).ok(); });
   }};
-  wait_until([&] { return x.status_of(leader).stalled_for >= 3s || x.status_of(leader).term != before.term; });
+  wait_until([&] { return x.status_of(leader).stalled_for >= 8s || x.status_of(leader).term != before.term; });
   CAF_CHECK(x.status_of(leader).load.machine_stalled);
   CAF_CHECK(call(x.nodes[1], writing("", "elsewhere", partition_id{2})));
   x.open_gates();
