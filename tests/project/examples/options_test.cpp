@@ -666,7 +666,7 @@ CAF_TEST(one check lists each setting that is refused) {
             "--client-secret-file is not set"});
 }
 
-CAF_TEST(only the servers of the Helm chart get the keys of nodes) {
+CAF_TEST(only the container ctl of the Helm chart mounts the keys of all nodes) {
   if (kommander::test::skipped(kommander::test::missing_program("helm")))
     return;
   auto render = [](const std::string& name) {
@@ -678,8 +678,20 @@ CAF_TEST(only the servers of the Helm chart get the keys of nodes) {
   for (const std::string name : {"backup", "check", "statefulset"}) {
     auto found = render(name);
     CAF_CHECK(found.says("key: jobs.client.key") && !found.says("key: ledger-"));
-    auto other_containers = found.output.substr(0, found.output.find("- name: server"));
-    CAF_CHECK(other_containers.contains("{name: client, mountPath")
-              && !other_containers.contains("name: certificates"));
+    auto others = found.output.substr(name == "statefulset" ? found.output.find("- name: restore") : 0);
+    CAF_CHECK(others.contains("{name: client, mountPath") && !others.contains("{name: certificates, mountPath"));
   }
+  auto pod = render("statefulset").output;
+  auto server = pod.substr(pod.find("- name: server"));
+  CAF_CHECK(server.contains("{name: node, mountPath: /etc/kommander/certificates, readOnly: true}"));
+  CAF_CHECK(server.contains("{name: node, emptyDir: {medium: Memory}}")
+            && !server.contains("{name: client, mountPath"));
+  CAF_CHECK(std::regex_search(
+    pod, std::regex{
+           R"re(args:\s+- "\$\(POD\)\.pem"\s+- "\$\(POD\)\.key"\s+- "authority\.pem"\s+- "credentials"\s+env:)re"}));
+}
+
+CAF_TEST(a server of the Helm chart gets only its own files and their updates) {
+  auto found = kommander::test::run_shell("sh '" KOMMANDER_SOURCE_DIR "/tests/project/kubernetes/copy_files.sh'");
+  CAF_CHECK_EQUAL(found.output, "PASS\n");
 }

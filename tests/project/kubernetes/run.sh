@@ -144,6 +144,8 @@ step() {
 install() {
   handbook certificates
   handbook install
+  [ "$(kubectl exec ledger-1 -- ls /etc/kommander/certificates | xargs)" = "authority.pem credentials ledger-1.key ledger-1.pem" ] \
+    || fail "the server has other files than its own"
   start_load
   for host in "$service"{,.svc} "ledger-1.ledger.$namespace.svc"; do
     eventually client exec load -c curl -- curl -sSf -m 9 --cacert /admin/authority.pem "https://$host:8080/readyz"

@@ -14,7 +14,9 @@ members=$(printf 'ledger-%s@ledger-%s.ledger.books.svc:4000,' 0 0 1 1 2 2)
 for node in 1 2 3; do
   boot $node
   pod=ledger-$((node - 1))
-  cp -r "$files/secret" "$work/n$node/root/etc/kommander/certificates"
+  own=$work/n$node/root/etc/kommander/certificates
+  sh "$chart/copy-files.sh" "$files/secret" "$own" "$pod.pem" "$pod.key" authority.pem credentials >/dev/null &
+  timeout 60 sh -c "until [ -e '$own/.ready' ]; do sleep 0.1; done"
   printf '10.0.0.%s ledger-%s.ledger.books.svc ledger-client\n' 1 0 2 1 3 2 >"$work/n$node/root/etc/hosts"
   words=$(printf '%s\n' "$arguments" | \
     sed "s/\$(POD)/$pod/; s/\$(POD_HOST)/$pod.ledger.books.svc/; s/\$(CLUSTER)/ledger/; s/\$(MEMBERS)/${members%,}/")

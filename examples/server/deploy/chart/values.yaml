@@ -2,7 +2,7 @@
 
 # Required. Its entry point is kommander-server, or an application that uses KOMMANDER_MAIN.
 image: ""
-# An image with sh and kommanderctl, for the check before upgrades and rollbacks. Default: `image`.
+# An image with sh and kommanderctl, for each pod's container `ctl`, and for the check before upgrades and rollbacks. Default: `image`.
 ctlImage: ""
 
 # Remove members from the cluster before you lower this. Fewer than three tolerate neither a restart nor a lost volume.
@@ -11,10 +11,16 @@ replicas: 3
 # Further options of the program, such as --log-level=debug, and its environment variables.
 args: []
 env: []
+# Further files of the secret that the program needs in /etc/kommander/certificates, such as the password of its key.
+secretFiles: []
 
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
+# Those of the container `ctl`. A pod has the class Guaranteed only if the requests equal the limits here too.
+ctlResources:
+  requests: {cpu: 10m, memory: 16Mi}
+  limits: {memory: 512Mi}
 
 # A job that takes backups, and a restore at installation. Their commands run in bash.
 backup:

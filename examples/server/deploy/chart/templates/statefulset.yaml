@@ -24,10 +24,33 @@ spec:
   template:
     metadata:
       labels: {app: {{ .Release.Name }}}
+      annotations: {kubectl.kubernetes.io/default-container: server}
     spec:
       {{- tpl (toYaml .Values.pod) . | nindent 6 }}
-      {{- if $restores }}
       initContainers:
+        # Only this container mounts the whole secret. It listens on no port, and gives the server the files of its node.
+        - name: ctl
+          restartPolicy: Always # runs beside the server
+          image: {{ .Values.ctlImage | default .Values.image | quote }}
+          command: [sh, -c, {{ .Files.Get "copy-files.sh" | quote }}, copy-files, /etc/kommander/certificates, /node]
+          args:
+            {{- range concat (list "$(POD).pem" "$(POD).key" "authority.pem" "credentials") (.Values.secretFiles | default list) }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/$(POD).conf} # for kubectl exec
+          startupProbe: # the server starts once it has its files
+            exec: {command: [sh, -c, test -e /node/.ready]}
+            timeoutSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 60
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          resources: {{ toJson .Values.ctlResources }}
+          volumeMounts:
+            - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+            - {name: node, mountPath: /node}
+      {{- if $restores }}
         - name: restore
           image: {{ .Values.backup.image | default .Values.ctlImage | default .Values.image | quote }}
           command: [bash, -euo, pipefail, -c, {{ .Files.Get "restore.sh" | quote }}]
@@ -78,7 +101,6 @@ spec:
             - {name: POD_HOST, value: $(POD).{{ .Release.Name }}.{{ .Release.Namespace }}.svc} # resolves in every namespace
             - {name: MEMBERS, valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-members, key: members}}}
             - {name: CLUSTER, value: {{ .Values.clusterId | default .Release.Name | quote }}}
-            - {name: KOMMANDER_CONFIG, value: /etc/kommander/certificates/$(POD).conf} # for kubectl exec
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
@@ -104,10 +126,11 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kommander}
-            - {name: certificates, mountPath: /etc/kommander/certificates, readOnly: true}
+            - {name: node, mountPath: /etc/kommander/certificates, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: certificates, secret: {secretName: {{ .Release.Name }}-certificates, defaultMode: 0440}}
+        - {name: node, emptyDir: {medium: Memory}}
         - {name: tmp, emptyDir: {}}
         {{- if $restores }}
         - {{- include "kommander.client-volume" . | nindent 10 }}
