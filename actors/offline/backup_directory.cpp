@@ -74,7 +74,8 @@ failure_or<backup_interval> choose_backup(const std::string& directory, std::uin
 
 /// Extracts a stream, and returns its verified states by path.
 failure_or<std::map<std::string, verified_state>> extract_backup(const backup_source& source,
-                                                                 const state_filter& needs_state) {
+                                                                 const state_filter& needs_state,
+                                                                 unnamed_files* unnamed) {
   std::map<std::string, verified_state> states;
   std::optional<partition_map> map; // kommanderctl sends partition 0 first
   std::uint64_t total = 0;
@@ -96,7 +97,7 @@ failure_or<std::map<std::string, verified_state>> extract_backup(const backup_so
     states.emplace(path, std::move(*verified));
     return done{};
   };
-  if (auto extracted = extract_tar(*source.stream, source.directory, on_file); !extracted)
+  if (auto extracted = extract_tar(*source.stream, source.directory, unnamed, on_file); !extracted)
     return extracted.error();
   return states;
 }
@@ -119,10 +120,11 @@ failure_or<std::vector<backup_interval>> list_backups(const std::string& directo
   });
 }
 
-failure_or<opened_backup> open_backup(const backup_source& source, const state_filter& needs_state) {
+failure_or<opened_backup> open_backup(const backup_source& source, const state_filter& needs_state,
+                                      unnamed_files* unnamed) {
   std::map<std::string, verified_state> states;
   if (source.stream != nullptr) {
-    auto extracted = extract_backup(source, needs_state);
+    auto extracted = extract_backup(source, needs_state, unnamed);
     if (!extracted)
       return extracted.error();
     states = std::move(*extracted);
@@ -143,7 +145,8 @@ failure_or<opened_backup> open_backup(const backup_source& source, const state_f
 
 failure_or<backup_report> check_backup(const backup_source& source) {
   return catch_backup_errors(source.directory, [&]() -> failure_or<backup_report> {
-    auto backup = open_backup(source, no_state);
+    unnamed_files unnamed; // a stream is often the only plain form of an encrypted backup
+    auto backup = open_backup(source, no_state, &unnamed);
     if (!backup)
       return backup.error();
     if (auto verified = backup->reader.verify_all(); !verified)

@@ -9,8 +9,13 @@
 #include <istream>
 #include <ostream>
 
+#include <fcntl.h>
+#include <sys/select.h>
+#include <unistd.h>
+
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/descriptors.hpp"
 #include "actors/common/times.hpp"
 #include "actors/offline/backup_manifest.hpp"
 
@@ -108,9 +113,13 @@ bool copy_bytes(std::istream& from, std::uint64_t size, std::ostream* to) {
   return true;
 }
 
-failure_or<done> extract_file(std::istream& from, const std::filesystem::path& path, std::uint64_t size) {
+failure_or<done> extract_file(std::istream& from, const std::filesystem::path& path, std::uint64_t size,
+                              unnamed_files* unnamed) {
   if (std::filesystem::exists(path))
     return invalid_argument("the stream has " + path.filename().string() + " twice: pass the files of one backup");
+  if (unnamed != nullptr && path.filename() != manifest_file_name)
+    if (auto created = unnamed->create(path.string()); !created)
+      return created;
   std::ofstream file{path, std::ios::binary};
   if (!copy_bytes(from, size, &file))
     return truncated_stream();
@@ -139,7 +148,30 @@ failure_or<done> end_tar(std::ostream& to) {
   return check_written(to);
 }
 
-failure_or<done> extract_tar(std::istream& from, const std::string& directory,
+unnamed_files::~unnamed_files() {
+  for (const auto& [path, descriptor] : files_) {
+    ::unlink(path.c_str()); // or the link would lead to the next file that gets this descriptor
+    ::close(descriptor);
+  }
+}
+
+failure_or<done> unnamed_files::create(const std::string& path) {
+  auto failed = [&](std::string_view advice) {
+    return failure{status::storage_failed, fmt::format("cannot create {}: {}{}", path, std::strerror(errno), advice)};
+  };
+  raise_descriptor_limit(std::size_t{2} * FD_SETSIZE + files_.size());
+  auto descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (descriptor < 0)
+    return failed(errno == EMFILE ? ". Each partition needs two: raise ulimit -n" : "");
+  descriptor = move_to_high_descriptor(descriptor);
+  files_.push_back({path, descriptor});
+  auto target = fmt::format("/proc/self/fd/{}", descriptor);
+  if (::unlink(path.c_str()) != 0 || ::symlink(target.c_str(), path.c_str()) != 0 || ::access(path.c_str(), F_OK) != 0)
+    return failed(". Scratch files need symbolic links, and /proc");
+  return done{};
+}
+
+failure_or<done> extract_tar(std::istream& from, const std::string& directory, unnamed_files* unnamed,
                              const std::function<failure_or<done>(const std::string& path)>& on_file) {
   std::string header(tar_block_bytes, '\0');
   while (from.read(header.data(), tar_block_bytes)) {
@@ -157,7 +189,7 @@ failure_or<done> extract_tar(std::istream& from, const std::string& directory,
     auto kind = header[tar_kind.offset];
     if ((kind == '0' || kind == '\0') && (partition_of_file(name) || name == manifest_file_name)) {
       auto path = std::filesystem::path{directory} / name;
-      auto extracted = extract_file(from, path, size);
+      auto extracted = extract_file(from, path, size, unnamed);
       if (auto handled = extracted ? on_file(path.string()) : extracted; !handled)
         return handled;
     } else if (!copy_bytes(from, size, nullptr)) {

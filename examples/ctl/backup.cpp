@@ -75,7 +75,7 @@ void remove_staging_and_end(int number) {
   ::_exit(128 + number); // the first process of a container survives that signal
 }
 
-/// A piped backup is usually meant to be encrypted, so Ctrl-C or a job's timeout must not leave its plain files behind.
+/// The directory has only links and a manifest, but Ctrl-C or a job's timeout should not leave it behind.
 /// A flag for an orderly end would not do, because the command may be blocked on its pipe.
 void remove_on_interruption(const std::string& directory) {
   directory.copy(staging_path, sizeof staging_path - 1);
@@ -118,10 +118,10 @@ private:
 };
 
 backup_report take_backup(cluster_connection& cluster, const options& opts, const std::string& directory,
-                          std::ostream* stream) {
+                          std::ostream* stream = nullptr, staged_files* staged = nullptr) {
   backup_copier copier{cluster, opts};
   for (auto attempt = 1;; ++attempt) {
-    open_backup backup{directory, {directory, copier.refresh().machine_name, stream}};
+    open_backup backup{directory, {directory, copier.refresh().machine_name, stream}, 0, staged};
     try {
       resizing_pause_guard no_splits{cluster};
       copier.copy_states(backup);
@@ -146,10 +146,11 @@ void create_piped_backup(const options& opts) {
   std::signal(SIGPIPE, SIG_IGN); // an error instead, so that the scratch files are removed
   scratch_directory scratch{temporary_directory()};
   remove_on_interruption(scratch.path());
+  staged_files staged; // a piped backup is usually meant to be encrypted
   binary_output buffer;
   std::ostream output{&buffer};
   cluster_connection cluster{opts.connection};
-  auto report = take_backup(cluster, opts, scratch.path(), &output);
+  auto report = take_backup(cluster, opts, scratch.path(), &output, &staged);
   for (const auto& warning : report.warnings)
     std::cerr << "! " << warning << '\n';
   std::cerr << "Backup of " << format_precise_time(report.milliseconds) << ".\n";
@@ -195,7 +196,7 @@ void create_backup(const options& opts) {
     return create_piped_backup(opts);
   auto report = write_backup_directory(opts.directory, [&] {
     cluster_connection cluster{opts.connection};
-    return take_backup(cluster, opts, opts.directory, nullptr);
+    return take_backup(cluster, opts, opts.directory);
   });
   print_report(opts, report, "Backup of " + format_precise_time(report.milliseconds) + " in " + opts.directory + ".");
 }

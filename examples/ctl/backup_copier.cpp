@@ -4,8 +4,16 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <thread>
+#include <utility>
+
+#include <fcntl.h>
+#include <sys/resource.h>
+#include <sys/select.h>
+#include <unistd.h>
 
 namespace ctl {
 
@@ -42,6 +50,37 @@ bool is_removed(const partition_map& map, partition_id id) {
 }
 
 } // namespace
+
+staged_files::staged_files() {
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+  }
+}
+
+staged_files::~staged_files() {
+  for (const auto& [path, descriptor] : descriptors_)
+    ::close(descriptor);
+}
+
+void staged_files::provide(const std::string& path) {
+  auto failed = [&](std::string_view advice) {
+    return rejection(fmt::format("cannot create {}: {}{}", path, std::strerror(errno), advice));
+  };
+  auto descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (descriptor < 0 && errno == EEXIST)
+    return;
+  if (descriptor < 0)
+    throw failed(errno == EMFILE ? ". Each partition needs two: raise ulimit -n" : "");
+  // The low descriptors remain for the sockets of httplib, which may use `select`.
+  if (auto high = ::fcntl(descriptor, F_DUPFD_CLOEXEC, FD_SETSIZE); high >= 0)
+    ::close(std::exchange(descriptor, high));
+  if (auto [known, is_new] = descriptors_.try_emplace(path, descriptor); !is_new)
+    ::close(std::exchange(known->second, descriptor)); // frees what a failed download has left
+  auto target = fmt::format("/proc/self/fd/{}", descriptor);
+  if (::unlink(path.c_str()) != 0 || ::symlink(target.c_str(), path.c_str()) != 0 || ::access(path.c_str(), F_OK) != 0)
+    throw failed(". Scratch files need symbolic links, and /proc");
+}
 
 backup_copier::backup_copier(cluster_connection& cluster, const options& opts) : cluster_{cluster}, opts_{opts} {}
 
@@ -160,6 +199,8 @@ void backup_copier::copy_state(open_backup& to, partition_id id, const std::vect
       mark_unreachable(host);
       continue;
     }
+    if (to.staged != nullptr)
+      to.staged->provide(file);
     node->set_read_timeout(opts_.timeout);
     auto response = node->download(partition_url(id, "state?" + hold + parameters), file);
     if (response.ok()) {
@@ -190,6 +231,8 @@ void backup_copier::copy_state(open_backup& to, partition_id id, const std::vect
 
 http_result backup_copier::read_log(open_backup& to, partition_id id, http_client& node,
                                     const std::string& parameters) {
+  if (to.staged != nullptr)
+    to.staged->provide(log_file_of(to.directory, id));
   auto deadline = clock::now() + log_stall_timeout;
   auto is_stalled = false;
   failure_or<done> appended = done{};

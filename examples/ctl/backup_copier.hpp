@@ -22,11 +22,29 @@ struct copy_failure {
   }
 };
 
+/// The files of a piped backup, which the system frees however the process ends, even after SIGKILL or a power cut. Each
+/// file is deleted while it is still empty, and its path becomes a symbolic link to its open descriptor.
+class staged_files {
+public:
+  /// Raises the soft limit on descriptors, because each partition needs two.
+  staged_files();
+  staged_files(const staged_files&) = delete;
+  staged_files& operator=(const staged_files&) = delete;
+  ~staged_files();
+
+  /// Creates an empty file, which this process can open at `path`, unless there is one. Throws `command_exit`.
+  void provide(const std::string& path);
+
+private:
+  std::map<std::string, int> descriptors_; ///< By path.
+};
+
 /// A backup that is being written.
 struct open_backup {
   std::string directory;
   kommander::backup_writer writer;
   std::uint64_t milliseconds = 0; ///< No state in it is later, and it is not sealed past this time.
+  staged_files* staged = nullptr; ///< Set if the backup goes to a pipe.
 };
 
 /// Its functions throw `command_exit` if the backup cannot be written, or the credential is rejected.

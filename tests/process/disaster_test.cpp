@@ -613,30 +613,36 @@ CAF_TEST(a piped backup that loses a partition to a merge says what to do) {
   });
 }
 
-CAF_TEST(an interrupted piped backup or check leaves no plain files behind) {
+CAF_TEST(an interrupted or killed piped backup or check leaves no plain files behind) {
   with_ready_cluster(store_nodes(1), [](cluster& servers, client&) {
     run_script(servers,
                "head -c 100000 /dev/zero >value; for i in $(seq 30); do kommanderctl put k$i --file value; done");
     // Nobody reads the one pipe, and the other stalls within its first file, so neither command can finish.
     run_script(servers, R"sh(set -e
       kommanderctl backup create - >whole.tar
-      mkdir staging
-      mkfifo unread stalled
-      exec 3<>unread 4<>stalled
       interrupt() {
-        until find staging -type f 2>/dev/null | grep partition >/dev/null; do sleep 0.1; done
-        kill -TERM "$1"
+        until find staging -type l | grep partition >/dev/null; do sleep 0.1; done
+        kill -"$signal" "$1"
         code=0
         wait "$1" || code=$?
-        test "$code" = 143
+        test "$code" = $((128 + signal))
+        if [ "$signal" = 9 ]; then
+          test -z "$(find staging -type f -size +0)"
+          rm -r staging/*
+        fi
         rmdir staging
       }
-      TMPDIR="$PWD/staging" kommanderctl backup create - >unread &
-      interrupt $!
-      mkdir staging
-      head -c 513 whole.tar >stalled
-      TMPDIR="$PWD/staging" kommanderctl backup check - <stalled &
-      interrupt $!)sh");
+      for signal in 15 9; do
+        mkfifo unread$signal stalled$signal
+        exec 3<>unread$signal 4<>stalled$signal
+        mkdir staging
+        TMPDIR="$PWD/staging" kommanderctl backup create - >unread$signal &
+        interrupt $!
+        mkdir staging
+        head -c 513 whole.tar >stalled$signal
+        TMPDIR="$PWD/staging" kommanderctl backup check - <stalled$signal &
+        interrupt $!
+      done)sh");
   });
 }
 
