@@ -120,6 +120,10 @@ CAF_TEST(the sources have each error text that the guide quotes) {
   expect_none(check_quoted_errors(read_checkout(KOMMANDER_SOURCE_DIR)));
 }
 
+CAF_TEST(each limit has a row and a test) {
+  expect_none(check_tests_of_limits(read_checkout(KOMMANDER_SOURCE_DIR)));
+}
+
 CAF_TEST(each limit that is a setting shows its default) {
   expect_none(check_settings_of_limits(project()));
 }
@@ -157,6 +161,21 @@ CAF_TEST(a missing setting is found) {
   expect_one(with("docs/reference/advanced-settings.md", "| `wal_readers`", "!"), "another table of settings");
   for (const auto* member : {"  std::uint16_t port", "  bool enable_pre_vote", "  auth_mode mode"})
     expect_one(with("include/kommander/config.hpp", member, "  int new_setting = 0;\n"), "new_setting");
+}
+
+CAF_TEST(a limit without its row or its test is found) {
+  const auto tree = read_checkout(KOMMANDER_SOURCE_DIR);
+  auto with = [&](const std::string& path, const std::string& before, const std::string& text) {
+    auto changed = tree;
+    changed.at(path).insert(tree.at(path).find(before), text);
+    return check_tests_of_limits(changed);
+  };
+  const std::string page = "docs/reference/limits/proposals.md";
+  expect_one(with(page, "| entry type", "| a new limit | 7 | an error |\n"), "no test for \"| a new limit");
+  expect_one(with(page, "The response to a query", "A name has\n7 bytes. "), "no test for \"A name has 7 bytes.");
+  expect_one(with(list_of_limits, "entry type |", "entry type | tidy: no such test\n"), "no such test");
+  expect_one(with(list_of_limits, "entry type |", "no such row | tidy: the sources are found\n"), "no such row");
+  expect_one(with(list_of_limits, "`join_timeout` |", "# "), "no test for \"`join_timeout`");
 }
 
 CAF_TEST(a limit with another default is found) {
