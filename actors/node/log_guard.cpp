@@ -104,6 +104,10 @@ failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const 
   auto superseded = log.get_metadata(superseded_key);
   if (!superseded)
     return superseded.error();
+  if (*superseded == copied_mark)
+    return invalid_argument(
+      std::string{"copy_offline has replaced this log. Start the node with the copy. If that is lost: "}
+      + rejoin_empty_remedy + ". A node without others needs kommanderctl disk recover --force (recover_offline)");
   if (!superseded->empty())
     return invalid_argument(
       std::string{"the members reject this log, because it is an old copy of the node's disk. Use "}

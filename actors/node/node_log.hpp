@@ -96,6 +96,9 @@ struct start_history {
 /// would soon share no start with the members' records, and they could no longer reject it.
 inline constexpr const char* superseded_key = "superseded";
 
+/// The value of `superseded_key` in a log that `copy_offline` has replaced.
+inline constexpr const char* copied_mark = "copied";
+
 /// Metadata key for the `start_history`.
 inline constexpr const char* starts_key = "starts";
 

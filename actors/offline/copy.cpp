@@ -163,9 +163,16 @@ failure_or<std::unique_ptr<wal>> open_empty_log(const wal_factory& factory) {
   return log;
 }
 
+failure_or<done> retire(wal& original) {
+  auto mark = original.get_metadata(superseded_key);
+  if (!mark)
+    return mark.error();
+  return mark->empty() ? original.set_metadata(superseded_key, copied_mark) : done{};
+}
+
 } // namespace
 
-failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory& to) {
+failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory& to, original_log afterwards) {
   auto original = open_log(from);
   if (!original)
     return original.error();
@@ -219,6 +226,9 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
       return compared.error();
   if (auto finished = (*copy)->set_metadata(node_id_key, *owner); !finished)
     return finished.error();
+  if (auto retired = afterwards == original_log::retire ? retire(**original) : done{}; !retired)
+    return failure{retired.error().code, "the copy is complete, but the original cannot be marked as replaced: "
+                                           + retired.error().message + ". Use the copy, and delete the original"};
   return report;
 }
 

@@ -34,7 +34,8 @@ failure_or<copy_report> copy_beside(const options& opts, const std::string& dire
     return failure{status::storage_failed, "cannot give " + target + " to the log's owner: " + std::strerror(errno)};
   ownership_guard owner{directory};
   ownership_guard copy_owner{target};
-  return copy_offline(wal_by_name(opts.wal_adapter, directory), wal_by_name(opts.target_adapter, target));
+  return copy_offline(wal_by_name(opts.wal_adapter, directory), wal_by_name(opts.target_adapter, target),
+                      original_log::keep);
 }
 
 /// Swaps two sibling directories atomically and durably. Both still exist after an error.

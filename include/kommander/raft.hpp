@@ -369,11 +369,19 @@ struct copy_report {
   std::uint64_t entries = 0;    ///< Copied entries.
 };
 
-/// Copies a stopped node's log into an empty one, for example to switch backends, and verifies the copy. The source is
-/// not modified. Start the node with only one of the two and delete the other. Blocks on I/O.
+/// What `copy_offline` does with the original log.
+enum class original_log : std::uint8_t {
+  retire, ///< No node can start with it again, because it would forget the votes and entries of the copy.
+  keep,   ///< It stays unchanged. For a caller that replaces it with the copy before the node can start.
+};
+
+/// Copies a stopped node's log into an empty one, for example to switch backends, and verifies the copy. Then start the
+/// node with the copy, and delete the original. Blocks on I/O.
 ///
-/// Fails if a log is in use, the source is corrupt or the target is not empty. After a failure, delete the target.
-failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory& to);
+/// Fails if a log is in use, the source is corrupt or the target is not empty. After a failure, delete the target, unless
+/// the error says otherwise.
+failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory& to,
+                                     original_log afterwards = original_log::retire);
 
 /// Returns the nodes that accept a TCP connection within `timeout` or whose host name does not resolve. Blocks, also on
 /// DNS lookups. Intended for programs that do not run a node.

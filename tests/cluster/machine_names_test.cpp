@@ -143,6 +143,16 @@ CAF_TEST(a log rejects another state machine without a change and so does its co
   }
 }
 
+CAF_TEST(after a copy of its log a node starts only with the copy) {
+  test::temporary_directory files;
+  CAF_REQUIRE(started_node(files, "a", "bank").takes_writes());
+  CAF_REQUIRE(copy_offline(wal_by_name("auto", files / "a/log"), sqlite_wal(files / "copy")).ok());
+  CAF_CHECK(has_all(started_node(files, "a", "bank").error, {"copy_offline has replaced this log", "with the copy"}));
+  std::filesystem::remove_all(files / "a/log");
+  std::filesystem::rename(files / "copy", files / "a/log");
+  CAF_CHECK(started_node(files, "a", "bank").takes_writes());
+}
+
 CAF_TEST(a name of more than 64 bytes and a factory with two names are rejected) {
   test::temporary_directory files;
   CAF_CHECK(has_all(started_node(files, "a", std::string(65, 'x')).error, {"65 bytes", "at most 64"}));
