@@ -56,7 +56,7 @@ constexpr setting_info node[] = {
    "Failure domain, for example the rack. Partitions spread their replicas over zones."},
   {MEMBER(data_dir),
    {1, 4096},
-   "Data directory. The log is in the subdirectory `log`, and the store, if any, in `store`."},
+   "Data directory. The log is in the subdirectory `log`, and the state machine's data in `store` or `snapshots`."},
   {MEMBER(log_level), {0, 0, log_levels}, "Minimum severity to log."},
 };
 
@@ -75,7 +75,8 @@ constexpr setting_info cluster[] = {
    {0, members_max},
    "Replicas per partition in a new cluster; 0 puts one on every member. The first leader's value applies."},
   {MEMBER(split_bytes), any,
-   "Size above which a partition splits automatically: at least 64KiB, or 0 to disable. Neighbours below a quarter "
+   "Size above which a partition splits automatically: at least 64KiB, or 0 to disable (durable actors then use 1GiB). "
+   "Neighbours below a quarter "
    "of it are merged. Unless it is 0, busy partitions split too. The value on partition 0's leader applies."},
   {MEMBER(dead_member_eviction_grace),
    {0, timespan.high},
