@@ -3,8 +3,8 @@
 kommander_module(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp common/text_encoding.cpp common/text_input.cpp
-        common/entry_line.cpp common/hash.cpp common/node_clock.cpp common/node_name_cache.cpp
-        common/log.cpp common/overload.cpp common/partition_map.cpp
+        common/entry_line.cpp common/exception_text.cpp common/hash.cpp common/node_clock.cpp common/node_name_cache.cpp
+        common/log.cpp common/overload.cpp common/partition_map.cpp common/secret_session.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)
 target_link_libraries(kommander_common_core PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
 kommander_module(caf USES common

@@ -1,5 +1,6 @@
 #include "actors/class_machine/saved_object.hpp"
 
+#include "actors/common/exception_text.hpp"
 #include "actors/common/log.hpp"
 
 namespace kommander::snapshots {
@@ -179,7 +180,7 @@ import_result saved_object::import_chunk(const import_state& chunk) try {
   return {true, {}};
 } catch (...) {
   import_.reset();
-  return {false, current_exception_text()};
+  return {false, quote_exception(current_exception_text())};
 }
 
 import_result saved_object::finish_import(const import_state& last) try {
@@ -198,7 +199,7 @@ import_result saved_object::finish_import(const import_state& last) try {
   return {true, {}, {}, saved().state_bytes};
 } catch (...) {
   import_.reset();
-  return {false, "the snapshot cannot be loaded: " + current_exception_text()};
+  return {false, "the snapshot cannot be loaded: " + quote_exception(current_exception_text())};
 }
 
 } // namespace kommander::snapshots

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "actors/common/application_report.hpp"
+#include "actors/common/exception_text.hpp"
 #include "kommander/config.hpp"
 
 namespace kommander {
@@ -27,18 +28,37 @@ inline std::string redacted_text(finding_code code) {
 
 /// Copies only what is known to be harmless, so that a new field stays hidden.
 inline finding redact(finding x) {
-  if (!is_from_application(x.code) && x.code != finding_code::worker_failing)
+  if (!is_from_application(x.code) && x.code != finding_code::worker_failing) {
+    x.text = hide_exceptions(std::move(x.text));
     return x;
+  }
   return {x.code, x.severity, x.node, std::move(x.partitions), redacted_text(x.code), redacted_remedy};
 }
 
 inline diagnosis redact(diagnosis x) {
   for (auto& each : x.findings)
     each = redact(std::move(each));
+  for (auto& each : x.partitions)
+    each.blocker = hide_exceptions(std::move(each.blocker));
+  x.blocker = hide_exceptions(std::move(x.blocker));
+  x.without.reason = hide_exceptions(std::move(x.without.reason));
   return x;
 }
 
+inline partition_status redact(partition_status x) {
+  x.failure = hide_exceptions(std::move(x.failure));
+  for (auto& each : x.peers)
+    each.problem = hide_exceptions(std::move(each.problem));
+  return x;
+}
+
+inline std::string redact(std::string text) {
+  return hide_exceptions(std::move(text));
+}
+
 inline node_status redact(node_status x) {
+  for (auto& each : x.partitions)
+    each = redact(std::move(each));
   for (auto& each : x.application.problems)
     each =
       reported_problem{.subject = {}, .text = redacted_text(each.code), .remedy = redacted_remedy, .code = each.code};
@@ -49,7 +69,7 @@ inline node_status redact(node_status x) {
   return x;
 }
 
-/// Returns as much of a finding, diagnosis or status as `details` allows.
+/// Returns as much of a finding, diagnosis, status or message as `details` allows.
 template <class T>
 T visible_part(T x, problem_details details) {
   if (details == problem_details::shown)

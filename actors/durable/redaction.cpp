@@ -1,12 +1,8 @@
 #include "actors/durable/redaction.hpp"
 
-#include <mutex>
-#include <set>
-
 #include <spdlog/fmt/fmt.h>
 
-#include "actors/common/entropy.hpp"
-#include "actors/common/log.hpp"
+#include "actors/common/exception_text.hpp"
 #include "actors/durable/protocol.hpp"
 #include "actors/durable/wire_status.hpp"
 
@@ -27,21 +23,6 @@ const char* harmless_text_of(const failure& error) {
                                                                                : nullptr;
     default: return nullptr;
   }
-}
-
-/// Callers retry, so a repeated text keeps its reference and its one line. The salt keeps them from confirming a guess.
-std::uint64_t log_with_reference(const std::string& text) {
-  constexpr std::size_t remembered_max = 4096;
-  static const auto salt = std::to_string(random_nonzero());
-  static std::mutex mutex;
-  static std::set<std::uint64_t> logged;
-  auto reference = hash64(salt + text);
-  std::scoped_lock lock{mutex};
-  if (logged.size() == remembered_max)
-    logged.clear();
-  if (logged.insert(reference).second)
-    component_logger("actors")->warn("reference {:016x}: {}", reference, escaped(text));
-  return reference;
 }
 
 /// Returns true if it has changed the response. The status stays that on the wire.
@@ -91,8 +72,7 @@ bool is_task(const bytes& payload) {
 
 failure redact_error(failure error) {
   if (const auto* text = harmless_text_of(error))
-    error.message = fmt::format("{}; the details are in the log of this node, under the reference {:016x}", text,
-                                log_with_reference(error.message));
+    error.message = fmt::format("{}; the details are in the log of this node, {}", text, refer_to_log(error.message));
   return error;
 }
 

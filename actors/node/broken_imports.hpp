@@ -1,4 +1,5 @@
-/// The partitions whose state machine has thrown while it imported a snapshot, and has imported none since. Pure.
+/// The partitions whose state machine has thrown while it imported a snapshot, or has applied a removed entry, and has
+/// imported no snapshot since. Pure.
 ///
 /// The node keeps this set in the log's metadata. A state machine may have stored half of the snapshot, and would serve
 /// it after a restart. The exception is not stored, because it may quote data that an erasure must remove.

@@ -1,5 +1,6 @@
 #include "actors/node/hosted_replicas.hpp"
 
+#include "actors/common/exception_text.hpp"
 #include "actors/node/leader_locator.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
@@ -55,7 +56,7 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
     auto prepared = machines_.extract(id);
     machine = prepared ? std::move(prepared.mapped()) : factory_(id);
   } catch (const std::exception& e) {
-    return report_start_failure(id, std::string{"the state machine factory failed: "} + e.what());
+    return report_start_failure(id, "the state machine factory failed: " + quote_exception(e.what()));
   }
   if (!machine)
     return report_start_failure(id, "the state machine factory returned no actor");

@@ -1,5 +1,6 @@
 #include "actors/node/leader_locator.hpp"
 
+#include "actors/common/exception_text.hpp"
 #include "actors/common/strings.hpp"
 
 namespace kommander {
@@ -63,7 +64,7 @@ leader_result leader_locator::local_leadership(partition_id id) const {
 operation_result leader_locator::why_unavailable(partition_id partition) const {
   auto name = "partition " + to_string(partition);
   if (const auto& reason = leadership_.failure(partition); !reason.empty())
-    return {status::errored, reason};
+    return {status::errored, hide_exceptions(reason)};
   if (!node_.is_running())
     return stopping<operation_result>();
   if (leadership_.find(partition) != nullptr)

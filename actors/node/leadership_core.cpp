@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/common/exception_text.hpp"
+
 namespace kommander {
 
 // -- reports ------------------------------------------------------------------------------------------------------
@@ -236,7 +238,7 @@ std::optional<wait_response> leadership_core::evaluate_one(const waiter& waiting
 
 std::optional<wait_response> leadership_core::evaluate_all(const waiter& waiting) const {
   if (!failures_.empty())
-    return wait_response{waiting.id, status::errored, {}, {}, failures_.begin()->second};
+    return wait_response{waiting.id, status::errored, {}, {}, hide_exceptions(failures_.begin()->second)};
   if (!all_partitions_known_ || ready_partition_count_ < slots_.size())
     return std::nullopt;
   return wait_response{waiting.id, status::success, {}, {}, {}};

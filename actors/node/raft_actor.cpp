@@ -2,6 +2,7 @@
 #include "actors/node/raft_actor.hpp"
 
 #include "actors/caf/guarded_mailbox.hpp"
+#include "actors/common/exception_text.hpp"
 #include "actors/node/erasure.hpp"
 #include "actors/node/feed_router.hpp"
 #include "actors/node/field_order_guard.hpp"
@@ -274,7 +275,7 @@ private:
     waits_.cancel_orphaned_waits();
     router_.retry_transfers();
     if (const auto& reason = leadership_.failure(system_partition); !reason.empty())
-      send(helpers_.member, system_leader_known{false, reason});
+      send(helpers_.member, system_leader_known{false, hide_exceptions(reason)});
     status_.publish_metrics();
     helpers_.tick();
     waits_.complete_waits();
@@ -338,8 +339,8 @@ private:
       send(helpers_.coordinator, system_leadership{report.ready ? std::optional{report.term} : std::nullopt,
                                                    node_.identity->lowest_machine_version(node_.initial_members),
                                                    node_.identity->lowest_format(node_.initial_members)});
-      send(helpers_.member,
-           system_leader_known{static_cast<bool>(report.leader), leadership_.failure(system_partition)});
+      send(helpers_.member, system_leader_known{static_cast<bool>(report.leader),
+                                                hide_exceptions(leadership_.failure(system_partition))});
     }
     waits_.complete_waits();
   }

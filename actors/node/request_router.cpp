@@ -1,5 +1,6 @@
 #include "actors/node/request_router.hpp"
 
+#include "actors/common/exception_text.hpp"
 #include "kommander/detail/overload_gate.hpp"
 
 namespace kommander {
@@ -129,7 +130,7 @@ caf::result<worker_result> request_router::on_worker_request(worker_request& req
   if (const auto& halted = leadership_.failure(target); !halted.empty())
     return rejection_of(request, status::node_is_not_leader, locator_.leader_of(target).leader,
                         "partition " + to_string(target)
-                          + " has no workers on this node, where it has stopped: " + halted);
+                          + " has no workers on this node, where it has stopped: " + hide_exceptions(halted));
   auto own = locator_.local_leadership(target);
   return rejection_of(request, own.code, std::move(own.leader), std::move(own.reason));
 }

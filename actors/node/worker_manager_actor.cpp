@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/caf/open_request.hpp"
+#include "actors/common/exception_text.hpp"
 #include "actors/common/node_budget.hpp"
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
@@ -356,7 +357,9 @@ private:
     if (auto thrown = cafx::exception_message(error))
       return cafx::is_thrown_rejection(error)
                ? result_of(status::rejected, truncate_worker_text(*thrown))
-               : result_of(status::worker_failed, worker.label + " has thrown: " + truncate_worker_text(*thrown));
+               : result_of(status::worker_failed, worker.label
+                                                    + " has thrown; the exception is in the log of its node, "
+                                                    + refer_to_log(truncate_worker_text(*thrown)));
     if (cafx::is_status_error(error) && outcome(error) == proposal_outcome::rejected)
       return result_of(status::rejected, truncate_worker_text(failure_of(error).message));
     auto has_ended = cafx::has_ended(worker.actor);

@@ -1,5 +1,6 @@
 #include "actors/partition/local_replica.hpp"
 
+#include "actors/common/exception_text.hpp"
 #include "actors/partition/write/term_fence.hpp"
 
 namespace kommander {
@@ -145,7 +146,7 @@ std::optional<operation_result> local_replica::check_running() const {
   if (stopping_)
     return operation_result{status::stopping, "this node is stopping"};
   if (!failure_.empty())
-    return operation_result{status::errored, failure_};
+    return operation_result{status::errored, hide_exceptions(failure_)};
   return std::nullopt;
 }
 

@@ -562,7 +562,7 @@ private:
   }
 
   void on_failure() override {
-    fail_callers(status::storage_failed, replica_.failure());
+    fail_callers(status::storage_failed, hide_exceptions(replica_.failure()));
     end_transfers();
     replica_.notify_node(partition_failed{replica_.id, replica_.failure()});
     replica_.pace_election();

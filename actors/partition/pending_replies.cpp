@@ -93,7 +93,7 @@ bool pending_replies::proposer::respond(pending_replies& from, const core_reply&
     if (!machine.halted())
       return false;
     result->code = status::pending; // not a success: an operator may still remove the entry
-    result->reason = "committed, but not applied on this node: " + machine.halted()->reason;
+    result->reason = "committed, but not applied on this node: " + machine.halt_error().reason;
   }
   if (result->code == status::success)
     machine.delivery.explain(reply.index, duplicate_of, *result);

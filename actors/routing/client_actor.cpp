@@ -9,6 +9,7 @@
 #include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/real_time.hpp"
+#include "actors/common/secret_session.hpp"
 #include "actors/common/times.hpp"
 #include "actors/routing/client_core.hpp"
 #include "actors/routing/connector_actor.hpp"
@@ -130,6 +131,16 @@ struct known_node {
   }
 };
 
+/// The log must get the same id on every way. An in-process node has no port that would derive it from a secret.
+propose in_session(propose message, const session_number& session, const known_node& receiver) {
+  auto has_port =
+    receiver.address.port != 0 || (receiver.handle && receiver.handle.node() != receiver.handle.home_system().node());
+  message.client = session.is_secret && !has_port ? public_id_of(session.client) : session.client;
+  message.sequence = session.sequence;
+  message.owner = session.is_secret && has_port ? secret_session_mark : 0;
+  return message;
+}
+
 /// Validates a node description. Returns the error, or an empty string.
 std::string validate_node(const client_node& node) {
   if (!node.id && node.name.empty() && (node.local || node.address.port == 0))
@@ -208,7 +219,7 @@ public:
     for (const auto& closing : core_.session_close_requests())
       if (auto node = nodes_.find(closing.node); node != nodes_.end())
         caf::anon_send(node->second.handle,
-                       close_session(closing.partition, closing.session.client, closing.session.sequence));
+                       in_session(close_session(closing.partition, {}, 0), closing.session, node->second));
     fail_all(writes_);
     fail_feed_reads({});
     fail_all(reads_);
@@ -536,10 +547,8 @@ private:
   void send_attempt(const client_send& attempt) {
     if (auto write = writes_.find(attempt.request); write != writes_.end()) {
       propose message{attempt.partition, write->second.request.type, write->second.request.payloads};
-      message.client = attempt.session.client;
-      message.sequence = attempt.session.sequence;
       message.not_before = write->second.request.not_before;
-      send_to_node(attempt, std::move(message), writes_);
+      send_to_node(attempt, in_session(std::move(message), attempt.session, nodes_.at(attempt.node)), writes_);
     } else if (auto read = reads_.find(attempt.request); read != reads_.end()) {
       send_to_node(attempt, read_barrier{attempt.partition, read->second.request.policy}, reads_);
     } else if (auto query_call = queries_.find(attempt.request); query_call != queries_.end()) {

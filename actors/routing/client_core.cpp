@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/common/secret_session.hpp"
 #include "actors/common/unowned_keys.hpp"
 
 namespace kommander {
@@ -512,6 +513,8 @@ bool client_core::send(partition_id id, partition_queue& queue, request_number n
   auto node = target(queue, number, request);
   if (!node)
     return false;
+  if (is_new && map_ && map_->format >= secret_session_format)
+    sessions_.use_secret_ids();
   if (is_new)
     request.session = sessions_.assign(id, clock());
   request.node = *node;

@@ -35,7 +35,7 @@ session_number client_sessions::assign(partition_id partition, std::uint64_t clo
   if (state.pending.empty())
     state.last = std::max({state.last, clock + clock_offsets_[partition], time_based_sequence_min});
   state.pending.insert(state.last);
-  return {id, state.last};
+  return {id, state.last, uses_secret_ids_};
 }
 
 void client_sessions::on_expired(const session_number& write, std::uint64_t first_sequence, std::uint64_t clock) {
@@ -52,11 +52,19 @@ void client_sessions::forget(partition_id partition) {
       retire(id);
 }
 
+void client_sessions::use_secret_ids() {
+  if (std::exchange(uses_secret_ids_, true))
+    return;
+  for (const auto& [partition, ids] : std::exchange(active_sessions_, {}))
+    for (auto id : ids)
+      retire(id);
+}
+
 std::vector<std::pair<partition_id, session_number>> client_sessions::closing_sequence_numbers() const {
   std::vector<std::pair<partition_id, session_number>> result;
   for (const auto& [partition, ids] : active_sessions_)
     for (auto id : ids)
-      result.emplace_back(partition, session_number{id, sessions_.at(id).last + 1});
+      result.emplace_back(partition, session_number{id, sessions_.at(id).last + 1, uses_secret_ids_});
   return result;
 }
 

@@ -28,6 +28,7 @@ namespace kommander {
 struct session_number {
   client_id client;
   std::uint64_t sequence = 0;
+  bool is_secret = false; ///< True if the id is not bound to a credential; see secret_session.hpp.
 
   friend bool operator==(const session_number&, const session_number&) = default;
 };
@@ -58,6 +59,9 @@ public:
   /// `partition` no longer exists.
   void forget(partition_id partition);
 
+  /// From now on, new writes get sessions with secret ids. Pending writes keep theirs.
+  void use_secret_ids();
+
   /// Returns each session's partition and closing sequence number.
   [[nodiscard]] std::vector<std::pair<partition_id, session_number>> closing_sequence_numbers() const;
 
@@ -80,6 +84,7 @@ private:
 
   client_sessions_options options_;
   seeded_random random_;
+  bool uses_secret_ids_ = false;
   std::map<client_id, session> sessions_;
   std::map<partition_id, std::vector<client_id>> active_sessions_; ///< Sessions for new writes, the oldest first.
   std::map<partition_id, std::uint64_t> clock_offsets_;            ///< Clock offsets, modulo 2^64.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/common/secret_session.hpp"
 #include "net/security/credentials.hpp"
 #include "net/security/keys.hpp"
 
@@ -13,8 +14,11 @@ namespace {
 template <class Proposal>
 void bind_proposal(const caller& sender, Proposal& request) {
   auto is_unchecked = sender.permission == access_level::administer && sender.name == "*anonymous";
+  auto is_secret = request.client && request.owner == secret_session_mark;
   request.owner = is_unchecked ? 0 : owner_number(sender);
-  if (is_unchecked || !request.client)
+  if (is_secret)
+    request.client = public_id_of(request.client);
+  if (is_secret || is_unchecked || !request.client)
     return;
   key_array hash{};
   if (!hash_of({"kommander session ", std::to_string(request.owner), " ", std::to_string(request.client.value())},

@@ -10,7 +10,7 @@
 namespace kommander::net {
 
 /// Sets `owner`, and replaces `client` with a one-way hash of the credential and that id. If anonymous callers are
-/// administrators, `client` is unchanged and `owner` becomes 0.
+/// administrators, `client` is unchanged and `owner` becomes 0. A secret id is hashed alone; see secret_session.hpp.
 void bind_to(const caller& sender, propose& request);
 void bind_to(const caller& sender, propose_batch& request);
 

@@ -188,13 +188,19 @@ log_index delivery_core::set_skipped(const std::vector<skipped_entry>& all, log_
   if (all.empty() && skipped_.empty())
     return {};
   skipped_.clear();
-  for (const auto& skipped : all)
+  for (const auto& skipped : all) {
     skipped_[skipped.index] = skipped_[skipped.index] || skipped.decided_at <= commit;
+    if (skipped.decided_at <= snapshot_index_) // an exporter that had applied the entry would have halted there
+      absent_from_base_.insert(skipped.index);
+  }
   if (outstanding_index_ == handled_index_)
     advance_past_noops();
-  for (const auto& [index, is_decided] : skipped_)
-    if (is_decided && index > delivery_base_index_ && index <= handled_index_ && !never_applied_.contains(index))
+  for (const auto& [index, is_decided] : skipped_) {
+    auto is_in_state = index <= delivery_base_index_ ? !absent_from_base_.contains(index)
+                                                     : index <= handled_index_ && !never_applied_.contains(index);
+    if (is_decided && is_in_state)
       return index;
+  }
   return {};
 }
 
@@ -214,6 +220,9 @@ void delivery_core::installed(replicated_state state) {
   record_ = applied_record{state_.index()};
   versions_ = {{log_index{}, state_.machine_version()}};
   handled_index_ = outstanding_index_ = skip_until_ = snapshot_index_ = delivery_base_index_ = state_.index();
+  for (const auto& [index, is_decided] : skipped_)
+    if (is_decided) // the exporter, which leads, knows that too
+      absent_from_base_.insert(index);
   take_waiting(queued().size());
   delivery_abandoned_ = false;
 }

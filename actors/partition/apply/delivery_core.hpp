@@ -68,8 +68,15 @@ public:
   void stopped(std::vector<entry> rest, std::span<const entry_result> results = {});
 
   /// Sets the entries to skip. If a skip decision lies above `commit`, its entry waits until the decision is committed
-  /// or truncated. Returns a skipped entry that the state machine has already applied; 0: none.
+  /// or truncated. Returns a skipped entry that the state machine has applied, or whose effect may be in a stored
+  /// or imported state from before the decision; 0: none.
   log_index set_skipped(const std::vector<skipped_entry>& all, log_index commit);
+
+  /// Sets the decisions that the log had at the start. The stored state was checked against them when they arrived.
+  void set_skipped_at_start(const std::vector<skipped_entry>& all) {
+    for (const auto& each : all)
+      absent_from_base_.insert(each.index);
+  }
 
   /// True if the outstanding batch is a single entry that is now skipped. `skip_outstanding` then completes it.
   [[nodiscard]] bool can_skip() const {
@@ -252,10 +259,11 @@ private:
   log_index restore_until_;
   log_index skip_until_;
   log_index snapshot_index_;
-  log_index delivery_base_index_;     ///< Delivery to the state machine started after this index.
-  log_index single_delivery_until_;   ///< Up to this index, entries are delivered one at a time.
-  std::map<log_index, bool> skipped_; ///< Skipped entries. True if the decision is committed.
-  std::set<log_index> never_applied_; ///< Skipped entries that the state machine has not applied.
+  log_index delivery_base_index_;        ///< Delivery to the state machine started after this index.
+  log_index single_delivery_until_;      ///< Up to this index, entries are delivered one at a time.
+  std::map<log_index, bool> skipped_;    ///< Skipped entries. True if the decision is committed.
+  std::set<log_index> never_applied_;    ///< Skipped entries that the state machine has not applied.
+  std::set<log_index> absent_from_base_; ///< The same, in the state as of `delivery_base_index_`.
   bool delivery_abandoned_ = false;
   std::uint32_t machine_version_;
   std::map<log_index, std::uint32_t> versions_{{log_index{}, state_.machine_version()}}; ///< By their first entry.

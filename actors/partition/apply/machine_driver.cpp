@@ -17,9 +17,6 @@ constexpr std::uint64_t ahead_bytes_max = std::uint64_t{1} << 20;
 /// Limit on the entries buffered in memory for a halted state machine.
 constexpr std::uint64_t halted_backlog_bytes_max = std::uint64_t{64} << 20;
 
-/// Exception messages are truncated to this length, because they may quote a whole payload.
-constexpr std::size_t quoted_bytes_max = 1024;
-
 /// Backoff between leadership transfers. It grows because all replicas may have halted on the same entry.
 constexpr time_span transfer_backoff_min = std::chrono::seconds{10};
 constexpr time_span transfer_backoff_max = std::chrono::minutes{10};
@@ -49,6 +46,7 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
     store_.epoch = handles.store->epoch();
     handles.store->set_complete(replica_.id, store_.epoch, /*is_complete=*/false);
   }
+  delivery.set_skipped_at_start(replica_.core().configurations().skipped());
   sync_clocks_from_state();
 }
 
@@ -81,7 +79,17 @@ std::optional<time_span> machine_driver::silent_for() const {
 
 std::string machine_driver::text_of(const caf::error& reason) const {
   auto thrown = cafx::exception_message(reason);
-  return thrown ? "it has thrown: " + *thrown : cafx::describe(replica_.actor.system(), reason);
+  return thrown ? "it has thrown: " + quote_exception(*thrown) : cafx::describe(replica_.actor.system(), reason);
+}
+
+std::string machine_driver::text_for_caller(const caf::error& reason) const {
+  auto thrown = cafx::exception_message(reason);
+  if (!thrown)
+    return text_of(reason);
+  if (cafx::is_thrown_rejection(reason))
+    return "it has thrown: " + *thrown;
+  return fmt::format("it has thrown; the exception is in the log of {}, {}",
+                     replica_.links.short_name(replica_.core().options().self), refer_to_log(*thrown));
 }
 
 // -- entries --------------------------------------------------------------------------------------------------------
@@ -153,10 +161,10 @@ void machine_driver::on_apply_error(const caf::error& reason) {
   if (has_lost_state()) // no entry is at fault
     return;
   if (auto thrown = cafx::exception_message(reason))
-    return on_thrown(*thrown);
+    return on_thrown(quote_exception(*thrown));
   // Rejecting the whole batch would make replicas diverge, because each one batches entries differently.
   if (!delivery.sent_control())
-    return on_thrown("it responded with the error " + text_of(reason));
+    return on_thrown("it responded with the error " + quote_exception(text_of(reason)));
   auto index = delivery.sent().front().index;
   replica_.log.error("{}: the state machine rejected entry {}: {}", replica_.name(), index.value(), text_of(reason));
   replica_.notify_node(replication_error{replica_.id, index, text_of(reason)});
@@ -246,11 +254,11 @@ void machine_driver::save(std::function<void(const failure_or<log_index>&)> on_d
 // -- broken imports -------------------------------------------------------------------------------------------------
 
 void machine_driver::halt_for_broken_import(const std::optional<std::string>& thrown) {
+  auto cause = thrown ? "threw while it imported a snapshot: " + quote_exception(*thrown)
+                      : "threw while it imported a snapshot, or applied a removed entry, before this node restarted";
   halt_until_import(fmt::format(
-    "{} threw while it imported a snapshot{}. Its state may be incomplete, so this node does not use it until an "
-    "import "
-    "succeeds. Fix the cause; {}",
-    name(), thrown ? ": " + thrown->substr(0, quoted_bytes_max) : ", before this node restarted",
+    "{} {}. Its state may be wrong, so this node does not use it until an import succeeds. Fix the cause; {}", name(),
+    cause,
     replica_.id ? "the import is retried automatically" : "then take the leader's state" + reseed_advice(replica_)));
 }
 
@@ -343,7 +351,7 @@ status machine_driver::error_status() const {
 }
 
 operation_result machine_driver::halt_error() const {
-  return {error_status(), halt_->reason};
+  return {error_status(), hide_exceptions(halt_->reason)};
 }
 
 // -- halts ----------------------------------------------------------------------------------------------------------
@@ -407,21 +415,30 @@ void machine_driver::on_thrown(const std::string& thrown) {
                  + to_string(replica_.id) + " " + to_string(delivery.sent().front().ticket)
              : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
                "A state machine that uses apply_each needs no restart for this";
-  auto reason = "the state machine threw at " + where + " of " + replica_.name() + ": "
-                + thrown.substr(0, quoted_bytes_max)
+  auto reason = "the state machine threw at " + where + " of " + replica_.name() + ": " + thrown
                 + ". It receives no further entries of this partition on this node; " + remedy;
   replica_.notify_node(replication_error{replica_.id, first, reason});
   halt(halt_cause::thrown, std::move(reason), is_known ? first : log_index{});
 }
 
+/// A restart must not end this halt if the state machine stores its data, because the stored state would look right.
+void machine_driver::halt_for_removed_entry(log_index index) {
+  if (has_lost_state())
+    return;
+  auto problem = fmt::format("entry {} of {} was removed, but the state machine of this node may have applied it. ",
+                             index.value(), replica_.name());
+  if (!handles.full)
+    return halt_or_fail(halt_cause::untrusted,
+                        problem + "Restart this node. If its state machine stores its data, replace its disk instead");
+  halt_until_import(problem
+                    + (replica_.id ? "It takes the leader's state automatically"
+                                   : "Take the leader's state" + reseed_advice(replica_)));
+}
+
 void machine_driver::resume_if_entry_skipped() {
   auto was_applied = delivery.set_skipped(replica_.core().configurations().skipped(), replica_.core().commit_index());
-  if (was_applied && (replica_.id || !halt_))
-    return halt_or_fail(halt_cause::untrusted,
-                        "entry " + to_string(was_applied) + " of " + replica_.name()
-                          + " was removed, but the state machine of this node has applied it. Restart this node; if "
-                            "its state machine stores its data, take the leader's state instead"
-                          + reseed_advice(replica_));
+  if (was_applied && (replica_.id || !halt_ || handles.full))
+    return halt_for_removed_entry(was_applied);
   if (!halted_by(halt_cause::thrown) || !halt_->entry || !delivery.can_skip())
     return;
   auto entry_text = "entry " + to_string(halt_->entry);

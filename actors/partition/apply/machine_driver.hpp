@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/caf/save_messages.hpp"
+#include "actors/common/exception_text.hpp"
 #include "actors/partition/apply/delivery_core.hpp"
 #include "actors/partition/local_replica.hpp"
 #include "actors/raft/apply_stall_detector.hpp"
@@ -21,7 +22,7 @@ namespace kommander {
 enum class halt_cause : std::uint8_t {
   thrown,          ///< It threw while applying an entry.
   rejected_import, ///< It rejected data moving into this partition.
-  broken_import,   ///< It threw while importing a snapshot.
+  broken_import,   ///< It threw while importing a snapshot, or its stored state is wrong for another reason.
   store_failed,    ///< Its store has failed, or lacks the state of this replica.
   silent,          ///< It is unresponsive, but may recover. This and the following causes occur only in partition 0.
   ended,           ///< Its actor has terminated.
@@ -76,7 +77,11 @@ public:
   /// How long requests have been pending without any response. Unset: none is pending.
   [[nodiscard]] std::optional<time_span> silent_for() const;
 
+  /// Describes an error of the state machine for a status or the log. It quotes an exception; see exception_text.hpp.
   [[nodiscard]] std::string text_of(const caf::error& reason) const;
+
+  /// Describes it for the result of a request. An exception other than a `rejection` goes only to the log.
+  [[nodiscard]] std::string text_for_caller(const caf::error& reason) const;
 
   /// Returns "the state machine of partition 7".
   [[nodiscard]] std::string name() const {
@@ -343,6 +348,7 @@ private:
     return excused_until_ != time_point{};
   }
 
+  void halt_for_removed_entry(log_index index);
   void watch_snapshot_work(bool moves_keys);
   void watch_queries();
   void announce_stall(bool is_stalled, bool has_changed);

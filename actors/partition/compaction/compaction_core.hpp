@@ -18,6 +18,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "actors/partition/compaction/log_sizes.hpp"
@@ -107,6 +108,11 @@ public:
 
   /// Returns true if the state machine must save now. Its last snapshot has `snapshot_bytes`. Call `end_save` afterwards.
   bool begin_save(std::uint64_t snapshot_bytes);
+
+  /// Like `begin_save`, for a save that no capture needs. False while one is running, and during the backoff.
+  bool begin_extra_save() noexcept {
+    return !save_.retry_at && !std::exchange(save_.is_running, true);
+  }
 
   /// Report the new durable index to `handled`. After a failure, `update` allows a retry after a backoff.
   void end_save(bool has_succeeded, time_point now) noexcept;

@@ -21,17 +21,19 @@ void log_compactor::on_state_record(const state_snapshot& record) {
 void log_compactor::save_if_due() {
   if (!replica_.is_running() || !machine_.may_save() || !plan.begin_save(machine_.state_bytes))
     return;
-  machine_.save([this](const failure_or<log_index>& durable) {
-    plan.end_save(durable.ok(), replica_.now());
-    if (!durable) {
-      replica_.log.error("{}: the log cannot be compacted: {}", replica_.name(), durable.error().message);
-      return replica_.wake(); // a tick retries the save
-    }
-    // The state machine never hears of the library's own entries after its last one.
-    auto handled = machine_.delivery.handled();
-    plan.handled(handled, *durable >= machine_.state().last_delivered() ? handled : *durable);
-    compact();
-  });
+  machine_.save([this](const failure_or<log_index>& durable) { end_save(durable); });
+}
+
+void log_compactor::end_save(const failure_or<log_index>& durable) {
+  plan.end_save(durable.ok(), replica_.now());
+  if (!durable) {
+    replica_.log.error("{}: the log cannot be compacted: {}", replica_.name(), durable.error().message);
+    return replica_.wake(); // a tick retries the save
+  }
+  // The state machine never hears of the library's own entries after its last one.
+  auto handled = machine_.delivery.handled();
+  plan.handled(handled, *durable >= machine_.state().last_delivered() ? handled : *durable);
+  compact();
 }
 
 void log_compactor::compact() {

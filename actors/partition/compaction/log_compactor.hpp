@@ -57,6 +57,9 @@ public:
   /// Starts the next compaction step, if one is due.
   void compact();
 
+  /// Takes the result of `machine_driver::save`.
+  void end_save(const failure_or<log_index>& durable);
+
   /// Writes the current step. Index 0 leaves the boundary unchanged.
   void write(log_position boundary) {
     storage_.compact(std::exchange(pending_state_record_, std::nullopt), boundary);

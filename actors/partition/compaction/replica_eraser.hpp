@@ -149,7 +149,6 @@ private:
     }
   }
 
-  /// The compactor requests that save, and retries it.
   void note_failed_save() {
     blocker_ = compactor_.plan.has_failed_save() ? "its state machine cannot save; the cause is in that node's log"
                                                  : "its state machine has not saved yet";
@@ -157,13 +156,15 @@ private:
 
   /// The snapshot that allowed the compaction still has the results of the removed entries.
   void save_without_results() {
+    note_failed_save();
+    if (!compactor_.plan.begin_extra_save())
+      return;
     is_waiting_ = true;
     machine_.save([this](const failure_or<log_index>& saved) {
       is_waiting_ = false;
       if (saved)
         stage_ = stage::done;
-      else
-        blocker_ = saved.error().message;
+      compactor_.end_save(saved);
     });
   }
 

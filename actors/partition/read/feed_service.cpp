@@ -124,7 +124,7 @@ applied_page feed_service::empty_page(const page_reader& reader) const {
   if (reader.has_advanced())
     return reader.progress();
   if (machine_.halted())
-    return {machine_.error_status(), {}, machine_.halted()->reason};
+    return {machine_.error_status(), {}, machine_.halt_error().reason};
   if (machine_.hangs())
     return {status::errored, {}, machine_.name() + " does not respond"};
   if (!replica_.known_leader())

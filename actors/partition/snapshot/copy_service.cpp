@@ -45,7 +45,7 @@ std::optional<state_part> copy_service::check_request(const copy_state& request)
   if (auto stopped = replica_.check_running())
     return state_part{stopped->code, std::move(stopped->reason)};
   if (machine_.has_lost_state())
-    return state_part{machine_.error_status(), machine_.halted()->reason};
+    return state_part{machine_.error_status(), machine_.halt_error().reason};
   if (request.offset == 0 && replica_.core().wants_snapshot())
     return state_part{status::restore_in_progress,
                       replica_.name() + " is being reseeded on this node: ask another node"};

@@ -101,7 +101,7 @@ control_result range_mover::result_of(const core_reply& reply) {
     return import_rejection();
   if (replica_.id && machine_.has_lost_state()
       && reply.index > machine_.delivery.handled()) // nothing has verified the step
-    return {status::replication_failed, reply.index, result.leader, machine_.halted()->reason};
+    return {status::replication_failed, reply.index, result.leader, machine_.halt_error().reason};
   if (auto outcome = machine_.delivery.take_outcome(reply.index)) {
     result.code = outcome->code;
     result.reason = std::move(outcome->reason);
@@ -162,7 +162,7 @@ void range_mover::on_import_rejected(rejected_part part) {
 /// An error that carries an index makes the coordinator roll the operation back.
 control_result range_mover::import_rejection() const {
   return {status::errored, rejected_import_.index, replica_.known_leader(),
-          machine_name() + " rejected import_range: " + rejected_import_.reason};
+          machine_name() + " rejected import_range: " + hide_exceptions(rejected_import_.reason)};
 }
 
 void range_mover::check_rejected_import() {
@@ -283,7 +283,7 @@ void range_mover::request_range(const waiting_export& next) {
     if (is_current())
       export_->failed({machine_.error_status(),
                        {},
-                       machine_name() + " rejected export_range: " + machine_.text_of(reason),
+                       machine_name() + " rejected export_range: " + machine_.text_for_caller(reason),
                        {},
                        {},
                        {}});

@@ -75,7 +75,9 @@ api_response readyz(const http_services& services, const api_request& request) t
   auto found = services.probes.recent_diagnosis(services.node, checks_stop);
   auto is_needed = checks_stop && !found->without.safe;
   auto is_ready = found->is_ready() && !is_needed;
-  auto lines = may_see_details(request) ? probe_lines(*found, is_needed, request.query.contains("verbose")) : "";
+  auto lines = may_see_details(request) ? probe_lines(visible_part(*found, problem_details_for(request.sender)),
+                                                      is_needed, request.query.contains("verbose"))
+                                        : "";
   return {is_ready ? 200 : 503, lines + (is_ready ? "ready\n" : "not ready\n"), "text/plain"};
 } catch (const http_failure& cause) {
   return {503, (may_see_details(request) ? "[-] " + escaped(cause.reason) + "\n" : "") + "not ready\n", "text/plain"};

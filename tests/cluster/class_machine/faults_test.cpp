@@ -2,6 +2,7 @@
 #define CAF_SUITE class_faults
 #include <caf/test/unit_test.hpp>
 
+#include <array>
 #include <fstream>
 
 #include "tests/cluster/class_machine/notebook.hpp"
@@ -170,6 +171,61 @@ CAF_TEST(an idle partition is saved and exported after its last entry was remove
     for (std::size_t node : {1U, 2U, 3U})
       CAF_CHECK_EQUAL(x.read(node, ""), "5");
   }
+}
+
+CAF_TEST(a replica that has stored a removed entry takes the state of its leader) {
+  enum class absence : std::uint8_t { down, isolated, restarts_during_reseed };
+  for (auto kind : {absence::down, absence::isolated, absence::restarts_during_reseed}) {
+    CAF_MESSAGE("absence " << static_cast<int>(kind));
+    class_cluster x;
+    x.fill(5);
+    auto victim = x.leader_of(one);
+    const std::array others{victim % 3 + 1, (victim + 1) % 3 + 1};
+    for (auto node : others)
+      x.seen[node].fails_on = "ghost";
+    auto removed = x.call(victim, writing("ghost", "boo")).value();
+    auto saves = x.seen[victim].saves;
+    x.fill(30);
+    CAF_REQUIRE_GREATER(x.seen[victim].saves, saves);
+    kind == absence::down ? x.crash(victim) : x.isolate(victim);
+    x.wait_until(
+      [&] {
+        return x.call(others[0], rollback_proposal{one, removed.ticket}).ok();
+      },
+      "the entry is removed");
+    CAF_REQUIRE_EQUAL(x.read(others[0], ""), "35");
+    if (kind == absence::restarts_during_reseed)
+      x.seen[victim].on_load = run_out_of_memory;
+    kind == absence::down ? x.start_all() : x.heal();
+    if (kind == absence::restarts_during_reseed) {
+      x.scheduler.run_for(5s);
+      CAF_CHECK(x.status_of(victim).failure.contains("was removed") && !serves_local_reads(x, victim));
+      x.crash(victim);
+      x.seen[victim].on_load = {};
+      x.start_all();
+    }
+    CAF_CHECK_EQUAL(x.read(victim, "ghost"), "");
+    auto loads = x.seen[victim].loads;
+    x.restart_all();
+    CAF_CHECK_EQUAL(x.read(victim, ""), "35");
+    CAF_CHECK_LESS_OR_EQUAL(x.seen[victim].loads, loads + 2); // its own two files: no further reseed
+    CAF_CHECK_EQUAL(complaint_of(x), "");
+  }
+}
+
+CAF_TEST(an erasure retries its second save only after the backoff) {
+  class_cluster x{class_cluster::observed<bound_leaves>, {.nodes = 1}};
+  x.fill(5);
+  x.seen[1].on_save = [&, before = x.seen[1].saves] {
+    if (x.seen[1].saves > before + 1)
+      run_out_of_memory();
+  };
+  auto saves = x.seen[1].saves;
+  auto erased = x.call(1, erase_deleted{.timeout = 20s});
+  CAF_CHECK(!erased && erased.error().message.contains("cannot save"));
+  CAF_CHECK_EQUAL(x.seen[1].saves, saves + 2);
+  x.seen[1].on_save = {};
+  CAF_CHECK(x.call(1, erase_deleted{.timeout = 1min}));
 }
 
 CAF_TEST(a replica goes on saving after a reseed has failed) {

@@ -56,6 +56,7 @@ struct observer {
   std::size_t applied = 0, saves = 0, saved_bytes = 0, loads = 0;
   std::function<void()> on_apply, on_save, on_load; ///< Each runs when half of its work is done.
   bool loads_half = false;
+  std::string fails_on; ///< `apply` throws at this page, before it changes anything.
 };
 
 /// Saves to a stream, in the order of a hash table.
@@ -64,6 +65,8 @@ public:
   explicit loose_leaves(observer& seen) : seen_{seen} {}
 
   std::string apply(const entry& next) {
+    if (!seen_.fails_on.empty() && next.type == seen_.fails_on)
+      throw std::logic_error{"a bug of this node"};
     ++seen_.applied;
     auto response = write_page(pages_, next);
     if (seen_.on_apply)
