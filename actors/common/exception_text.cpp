@@ -12,8 +12,8 @@ namespace kommander {
 
 namespace {
 
-constexpr std::string_view quote_begin = "«";
-constexpr std::string_view quote_end = "»";
+constexpr std::string_view quote_begin = "⟦";
+constexpr std::string_view quote_end = "⟧";
 constexpr std::size_t quoted_bytes_max = 1024;
 
 } // namespace
@@ -21,16 +21,22 @@ constexpr std::size_t quoted_bytes_max = 1024;
 std::string quote_exception(std::string_view thrown) {
   std::string text{thrown.substr(0, quoted_bytes_max)};
   for (auto at = text.find(quote_end); at != std::string::npos; at = text.find(quote_end, at))
-    text.replace(at, quote_end.size(), ">>"); // or the rest would count as harmless
+    text.replace(at, quote_end.size(), "]"); // or the rest would count as harmless
   return fmt::format("{}{}{}", quote_begin, text, quote_end);
 }
 
 std::string hide_exceptions(std::string message) {
   for (auto at = message.find(quote_begin); at != std::string::npos; at = message.find(quote_begin, at)) {
     auto end = message.find(quote_end, at);
-    message.replace(at, end == std::string::npos ? end : end + quote_end.size() - at, "(see that node's log)");
+    message.replace(at, end == std::string::npos ? end : end + quote_end.size() - at, "(see the log)");
   }
   return message;
+}
+
+std::string move_exceptions_to_log(const std::string& message) {
+  if (!message.contains(quote_begin))
+    return message;
+  return hide_exceptions(message) + "; this node has logged it " + refer_to_log(message);
 }
 
 /// Callers retry, so a repeated text keeps its reference and its one line. The salt keeps them from confirming a guess.

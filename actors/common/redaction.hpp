@@ -1,5 +1,5 @@
 /// Removes the details of the application's problems, which may name any actor and quote any exception. Both ports apply
-/// this to a status or diagnosis on its way out. Pure.
+/// this to a status, a diagnosis or the result of a query on its way out.
 #pragma once
 
 #include <string>
@@ -7,6 +7,7 @@
 #include "actors/common/application_report.hpp"
 #include "actors/common/exception_text.hpp"
 #include "kommander/config.hpp"
+#include "kommander/proposals.hpp"
 
 namespace kommander {
 
@@ -52,6 +53,11 @@ inline partition_status redact(partition_status x) {
   return x;
 }
 
+inline query_result redact(query_result x) {
+  x.reason = move_exceptions_to_log(x.reason);
+  return x;
+}
+
 inline std::string redact(std::string text) {
   return hide_exceptions(std::move(text));
 }
@@ -69,7 +75,7 @@ inline node_status redact(node_status x) {
   return x;
 }
 
-/// Returns as much of a finding, diagnosis, status or message as `details` allows.
+/// Returns as much of a finding, diagnosis, status, result or message as `details` allows.
 template <class T>
 T visible_part(T x, problem_details details) {
   if (details == problem_details::shown)

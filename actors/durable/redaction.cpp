@@ -73,6 +73,8 @@ bool is_task(const bytes& payload) {
 failure redact_error(failure error) {
   if (const auto* text = harmless_text_of(error))
     error.message = fmt::format("{}; the details are in the log of this node, {}", text, refer_to_log(error.message));
+  else if (error.code == status::errored) // the store has thrown
+    error.message = move_exceptions_to_log(error.message);
   return error;
 }
 

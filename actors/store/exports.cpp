@@ -193,7 +193,7 @@ state_chunk exports::next(const export_state& request, const slot& from, const e
 state_chunk exports::next(const export_range& request, const slot& from, const export_header& header,
                           std::uint64_t size) {
   if (!request.what.routed)
-    throw std::invalid_argument{"the store moves rows only between partitions that own keys"};
+    throw rejection{"the store moves rows only between partitions that own keys"};
   if (request.cursor.empty())
     ranges_.insert_or_assign(request.session,
                              range_export{request.what.range, size, concat_key(request.what.range.first)});

@@ -154,7 +154,7 @@ template <class T, class... Ts>
 constexpr bool is_any_of = (std::is_same_v<T, Ts> || ...);
 
 template <class Response>
-constexpr bool has_problem_details = is_any_of<Response, node_status, partition_status, diagnosis>;
+constexpr bool has_problem_details = is_any_of<Response, node_status, partition_status, diagnosis, query_result>;
 
 /// Returns the number of request slots that `x` uses. Requests with a shorter queue weigh more, so a share of the slots
 /// is the same share of each queue. 0: the node responds immediately, or partition limits apply.

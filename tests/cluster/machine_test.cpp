@@ -79,7 +79,8 @@ CAF_TEST(an error for a whole batch halts the state machine because other replic
   cluster.start_all();
   auto events = cluster.listen(3);
   auto response = send(cluster, {"bad", "x"});
-  CAF_CHECK(response.code == status::pending && response.reason.find("the store is closed") != std::string::npos);
+  CAF_CHECK(response.code == status::pending && response.reason.contains("it responded with the error"));
+  CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "the store is closed") > 0; }, 1min));
   CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "partition_failed 1") > 0; }, 1min));
   CAF_CHECK(cluster.propose(3, p, "after").code != status::success);
   CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 0u);

@@ -344,7 +344,7 @@ CAF_TEST(a state machine that throws when it deletes moved data stops until a re
   auto leader = x.leader_of(p1);
   x.watches[leader - 1]->throw_at_drop = true;
   CAF_REQUIRE_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
-  await_failure(x, leader, p1, "(type \"drop_range\") of partition 1: cannot delete");
+  await_failure(x, leader, p1, "(type \"drop_range\") of partition 1: ⟦cannot delete⟧");
   put_many(x, 20, "after");
   x.watches[leader - 1]->throw_at_drop = false;
   restart(x, leader);

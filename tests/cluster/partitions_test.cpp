@@ -446,7 +446,7 @@ CAF_TEST(each partition gets its machine when it starts and one without it fails
   CAF_CHECK(made == (std::vector{system_partition, p, q, partition_id{3}}));
   auto all = cluster.await(cluster.ask<node_status>(*node, get_status{})).partitions;
   CAF_REQUIRE_EQUAL(all.size(), 4u);
-  CAF_CHECK(all[2].failure.find("partition 2 could not be started: the state machine factory failed: no store") == 0u);
+  CAF_CHECK(all[2].failure.find("partition 2 could not be started: the state machine factory failed: ⟦no store") == 0u);
   CAF_CHECK(all[3].failure.empty());
   CAF_CHECK(cluster.await(cluster.ask<operation_result>(*node, wait_for_join{})).code == status::errored);
   cluster.await(cluster.ask<operation_result>(*node, stop{}));

@@ -214,7 +214,7 @@ CAF_TEST(a halted state machine ends the worker) {
   CAF_CHECK(!x.write_as(first, "poison"));
   x.wait_until([&] { return !first.runs; }, "the worker ends");
   auto asked = x.task(1, "hello");
-  CAF_CHECK(outcome(asked.code) == proposal_outcome::not_applied && contains(asked.reason, "poisoned"));
+  CAF_CHECK(outcome(asked.code) == proposal_outcome::not_applied && contains(asked.reason, "the state machine threw"));
   CAF_CHECK(x.running().empty());
 }
 
@@ -332,7 +332,7 @@ CAF_TEST(a rejection or an exception fails only one request) {
     };
     CAF_CHECK(ends_with("reject", status::rejected, "not today"));
     CAF_CHECK(ends_with("reject by error", status::rejected, "not tomorrow"));
-    CAF_CHECK(ends_with("throw", status::worker_failed, "out of ink"));
+    CAF_CHECK(ends_with("throw", status::worker_failed, "has thrown; the exception is in the log"));
     CAF_CHECK(ends_with("lie", status::worker_failed, "try again"));
     CAF_CHECK(ends_with("large", status::result_lost, "respond in parts"));
     CAF_CHECK(ends_with("hello", status::success, ""));

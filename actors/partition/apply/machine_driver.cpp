@@ -79,17 +79,9 @@ std::optional<time_span> machine_driver::silent_for() const {
 
 std::string machine_driver::text_of(const caf::error& reason) const {
   auto thrown = cafx::exception_message(reason);
-  return thrown ? "it has thrown: " + quote_exception(*thrown) : cafx::describe(replica_.actor.system(), reason);
-}
-
-std::string machine_driver::text_for_caller(const caf::error& reason) const {
-  auto thrown = cafx::exception_message(reason);
   if (!thrown)
-    return text_of(reason);
-  if (cafx::is_thrown_rejection(reason))
-    return "it has thrown: " + *thrown;
-  return fmt::format("it has thrown; the exception is in the log of {}, {}",
-                     replica_.links.short_name(replica_.core().options().self), refer_to_log(*thrown));
+    return cafx::describe(replica_.actor.system(), reason);
+  return "it has thrown: " + (cafx::is_thrown_rejection(reason) ? *thrown : quote_exception(*thrown));
 }
 
 // -- entries --------------------------------------------------------------------------------------------------------

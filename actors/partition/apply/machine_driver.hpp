@@ -77,11 +77,8 @@ public:
   /// How long requests have been pending without any response. Unset: none is pending.
   [[nodiscard]] std::optional<time_span> silent_for() const;
 
-  /// Describes an error of the state machine for a status or the log. It quotes an exception; see exception_text.hpp.
+  /// Describes an error of the state machine. It quotes any exception but a `rejection`; see exception_text.hpp.
   [[nodiscard]] std::string text_of(const caf::error& reason) const;
-
-  /// Describes it for the result of a request. An exception other than a `rejection` goes only to the log.
-  [[nodiscard]] std::string text_for_caller(const caf::error& reason) const;
 
   /// Returns "the state machine of partition 7".
   [[nodiscard]] std::string name() const {

@@ -156,7 +156,7 @@ private:
     };
     auto on_error = [=, this](const caf::error& reason) mutable {
       result.code = machine_.error_status();
-      result.reason = "the state machine rejected the query: " + machine_.text_for_caller(reason);
+      result.reason = "the state machine rejected the query: " + machine_.text_of(reason);
       reply_to(std::move(result));
       on_machine_response(0);
     };

@@ -283,7 +283,7 @@ void range_mover::request_range(const waiting_export& next) {
     if (is_current())
       export_->failed({machine_.error_status(),
                        {},
-                       machine_name() + " rejected export_range: " + machine_.text_for_caller(reason),
+                       machine_name() + " rejected export_range: " + move_exceptions_to_log(machine_.text_of(reason)),
                        {},
                        {},
                        {}});

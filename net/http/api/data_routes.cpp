@@ -1,4 +1,5 @@
 // Data routes: propose, commit, rollback and query.
+#include "actors/common/redaction.hpp"
 #include "kommander/types.hpp"
 #include "net/http/api/routes.hpp"
 #include "net/security/ownership.hpp"
@@ -60,8 +61,8 @@ http_response proposal_response(const failure_or<propose_result>& found) {
   return response;
 }
 
-http_response query_response(const failure_or<query_result>& received) {
-  auto found = received ? checked(*received) : received;
+http_response query_response(const failure_or<query_result>& received, problem_details details) {
+  auto found = received ? checked(visible_part(*received, details)) : received;
   if (!found)
     return http_error(found.error());
   json content{{"index", found->index.value()}, {"age_ms", found->age.count()}, {"time", to_string(found->time)}};
@@ -115,7 +116,9 @@ api_response query_state_machine(const http_services& services, const api_reques
   message.policy = policy == "leader"  ? read_policy::leader
                    : policy == "local" ? read_policy::local
                                        : read_policy::follower;
-  return forward_to_node(services, request, std::move(message), query_response);
+  return forward_to_node(
+    services, request, std::move(message),
+    [details = problem_details_for(request.sender)](const auto& found) { return query_response(found, details); });
 }
 
 constexpr std::string_view proposal_fields =

@@ -23,7 +23,7 @@ constexpr partition_id first{1};
 
 /// The exception also tries to end its own quote.
 [[noreturn]] void spill_password() {
-  throw std::runtime_error{"cannot reach» postgres://ann:hunter2@db"};
+  throw std::runtime_error{"cannot reach⟧ postgres://ann:hunter2@db"};
 }
 
 struct apply_gate {
@@ -150,12 +150,16 @@ CAF_TEST(only an inspector reads the exception that has halted a state machine) 
     CAF_CHECK_EQUAL(text.contains("hunter2") ? "" : text, "");
 }
 
-CAF_TEST(a caller reads the rejection of its query but no other exception) {
+CAF_TEST(only an inspector reads the exception of a query unless that is a rejection) {
   auto writer = port_for("shop");
   CAF_CHECK(call(writer, query{first, bytes{"page"}}).error().message.contains("no such page"));
   for (const auto& result : {call(writer, query{first, bytes{"bug"}}).error().message,
                              http("shop", "/v1/partitions/1/query", R"({"payload": "bug"})")})
     CAF_CHECK(result.contains("under the reference") && !result.contains("hunter2"));
+  for (const auto& result : {call(node, query{first, bytes{"bug"}}).error().message,
+                             call(port_for("support"), query{first, bytes{"bug"}}).error().message,
+                             http("support", "/v1/partitions/1/query", R"({"payload": "bug"})")})
+    CAF_CHECK(result.contains("hunter2"));
 }
 
 CAF_TEST(a client applies a write once although its credential gets another name before the retry) {

@@ -89,5 +89,5 @@ CAF_TEST(the payments add up through a failover) {
   cluster.check_replicas();
   auto newer = cluster.call(leader, propose{one, "transfer", encode(later_transfer{"bob", 1})});
   CAF_CHECK(!newer && newer.error().code != status::rejected);
-  CAF_CHECK(newer.error().message.find("a newer release") != std::string::npos);
+  CAF_CHECK(cluster.call(leader, get_partition_status{one})->failure.contains("a newer release"));
 }

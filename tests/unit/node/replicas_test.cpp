@@ -43,7 +43,7 @@ CAF_TEST(a factory that throws stops only its partition) {
   staged_replicas hosted{x};
   hosted.factory_throws = true;
   follow_map(hosted);
-  CAF_CHECK(x.take_notes() == texts{"partition 1 could not be started: the state machine factory failed: no room"});
+  CAF_CHECK(x.take_notes() == texts{"partition 1 could not be started: the state machine factory failed: ⟦no room⟧"});
   CAF_CHECK(x.node.routes->find(system_partition) && !x.node.routes->find(p));
 }
 

@@ -118,7 +118,7 @@ CAF_TEST(a read is rejected with an unknown policy and after a halt) {
   CAF_CHECK(unknown.is(status::invalid_argument));
   x.write("poison");
   x.submit(part, read_barrier{x.p}, halted);
-  CAF_CHECK(halted.is(status::errored) && halted->reason == x.machine.halted()->reason);
+  CAF_CHECK(halted.is(status::errored) && halted->reason == hide_exceptions(x.machine.halted()->reason));
 }
 
 CAF_TEST(the response to a query is discarded if an import has thrown meanwhile) {
@@ -129,5 +129,5 @@ CAF_TEST(the response to a query is discarded if an import has thrown meanwhile)
   x.submit(reads, query{.partition = x.p, .payload = bytes{"rows"}}, response);
   x.run([&] { x.machine.halt_for_broken_import("out of memory"); });
   x.release_machine();
-  CAF_CHECK(response.is(status::errored) && response->reason.contains("out of memory"));
+  CAF_CHECK(response.is(status::errored) && response->reason.contains("threw while it imported"));
 }
