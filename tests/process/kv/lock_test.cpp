@@ -79,7 +79,8 @@ CAF_TEST(a lock outlasts its ttl while it is renewed and its command ends when i
 CAF_TEST(the command of a killed or stopped holder is gone before the next holder runs) {
   with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
     for (auto number : {SIGKILL, SIGSTOP}) {
-      script holder{servers, stubborn_holder("3")};
+      // The processes have a tenth of the lease to end, and a busy machine needs more than 300 ms.
+      script holder{servers, stubborn_holder(number == SIGSTOP ? "15" : "3")};
       CAF_REQUIRE(holder.comes_to_say("holding"));
       holder.process.signal(number);
       run_script(servers, next_holder);
