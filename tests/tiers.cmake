@@ -21,6 +21,10 @@ set(slow_suites
 # Tests that `run.sh --short`, and therefore CI, leaves to release.sh. Each suite keeps cheaper tests of the same kind.
 set(long_tests_of_subproject # it compiles the library a second time
     "a fetched library without its optional parts runs three nodes and names the option of each missing part")
+set(long_tests_of_install # each compiles a program again, to link or to cache it in another way
+    "the same application builds against the shared library and runs"
+    "the command with pkg config builds the application against both libraries in a prefix that has moved"
+    "a precompiled header follows a changed comment and is found again in the cache")
 set(long_tests_of_durable_bugs # each tries seed after seed until it meets its bug
     "the bank finds receipts that a split has not copied"
     "the bank finds a receipt of a message that is dropped early"
