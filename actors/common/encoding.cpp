@@ -1,5 +1,8 @@
 #include "kommander/detail/encoding.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include "actors/common/byte_order.hpp"
 
 namespace kommander {
@@ -46,21 +49,42 @@ void byte_writer::put_bytes(std::string_view x) {
   out_.append(x);
 }
 
+/// Every entry is encoded for each link and each disk, so this grows the string once, and not for each byte.
 void byte_writer::put(const entry& x) {
-  (*this)(x.index, x.term, x.time);
-  auto kind = static_cast<std::uint8_t>(x.kind);
-  auto steady = static_cast<std::uint64_t>(x.steady_time.count());
-  put_byte(kind | (x.origin.client ? has_origin : 0) | (x.key_hash != any_key ? has_key : 0)
-           | (steady != 0 ? has_steady_time : 0) | (x.origin.fingerprint != 0 ? has_fingerprint : 0));
-  if (x.origin.client)
-    (*this)(x.origin.client, x.origin.sequence);
-  if (x.origin.fingerprint != 0)
-    put_varint(x.origin.fingerprint);
-  if (x.key_hash != any_key)
-    put_varint(x.key_hash);
-  if (steady != 0)
-    put_varint(steady);
-  (*this)(x.type, x.payload);
+  constexpr std::size_t fields_max = 12;
+  auto start = out_.size();
+  auto size_max = start + fields_max * varint_bytes_max + x.type.size() + x.payload.size();
+  out_.resize_and_overwrite(size_max, [&](char* begin, std::size_t) {
+    auto* at = begin + start;
+    auto put_number = [&at](std::uint64_t number) {
+      for (; number >= varint_more; number >>= varint_bits)
+        *at++ = static_cast<char>(number | varint_more);
+      *at++ = static_cast<char>(number);
+    };
+    auto steady = static_cast<std::uint64_t>(x.steady_time.count());
+    put_number(x.index.value());
+    put_number(x.term.value());
+    write_little_endian({std::exchange(at, at + sizeof x.time.time), sizeof x.time.time}, x.time.time);
+    put_number(x.time.node);
+    *at++ = static_cast<char>(static_cast<std::uint8_t>(x.kind) | (x.origin.client ? has_origin : 0)
+                              | (x.key_hash != any_key ? has_key : 0) | (steady != 0 ? has_steady_time : 0)
+                              | (x.origin.fingerprint != 0 ? has_fingerprint : 0));
+    if (x.origin.client) {
+      put_number(x.origin.client.value());
+      put_number(x.origin.sequence);
+    }
+    if (x.origin.fingerprint != 0)
+      put_number(x.origin.fingerprint);
+    if (x.key_hash != any_key)
+      put_number(x.key_hash);
+    if (steady != 0)
+      put_number(steady);
+    for (auto text : {std::string_view{x.type}, x.payload.view()}) {
+      put_number(text.size());
+      at = std::ranges::copy(text, at).out;
+    }
+    return static_cast<std::size_t>(at - begin);
+  });
 }
 
 // -- byte_reader --------------------------------------------------------------------------------------------------

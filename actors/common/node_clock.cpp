@@ -122,10 +122,10 @@ std::uint64_t node_clock::milliseconds(time_point now) {
   return whole_milliseconds(time_);
 }
 
-hlc_timestamp node_clock::issue(time_point now) {
+hlc_timestamp node_clock::issue(time_point now, std::uint64_t count) {
   auto held = update(now);
   auto next = std::max(whole_milliseconds(time_) << hlc_timestamp::counter_bits, last_timestamp_ + 1);
-  last_timestamp_.store(next, std::memory_order_release);
+  last_timestamp_.store(next + count - 1, std::memory_order_release);
   return {next, node_};
 }
 

@@ -52,8 +52,8 @@ public:
   /// Returns the log time in milliseconds since 1970.
   [[nodiscard]] std::uint64_t milliseconds(time_point now);
 
-  /// Returns a timestamp greater than all issued or observed ones.
-  hlc_timestamp issue(time_point now);
+  /// Issues `count` consecutive timestamps that are greater than all issued or observed ones, and returns the first.
+  hlc_timestamp issue(time_point now, std::uint64_t count = 1);
 
   /// True if `wall_clock` is on the same time scale as `now`.
   [[nodiscard]] bool has_wall_clock() const noexcept {

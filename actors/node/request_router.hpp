@@ -29,10 +29,10 @@ public:
       return rejection_of(request, error->code, {}, std::move(error->message));
     auto target = target_of(request);
     if (needs_forwarder(request, target))
-      return node_.actor->delegate(helpers_.forwarder, std::move(request));
+      return pass_on(helpers_.forwarder, std::move(request));
     auto rejection = charge(target, cost);
     if (!rejection)
-      return node_.actor->delegate(partitions_.at(target).actor, std::move(request));
+      return pass_on(partitions_.at(target).actor, std::move(request));
     if constexpr (std::is_same_v<Request, propose_batch>)
       return propose_batch_result{{request.entries.size(), std::move(*rejection)}};
     else
@@ -79,6 +79,12 @@ private:
     operation_promise promise;
     time_point retry_until{};
   };
+
+  template <class Handle, class Request>
+  caf::delegated<response_of<Request>> pass_on(const Handle& receiver, Request request) const {
+    cafx::pass_on(*node_.actor, receiver, std::move(request));
+    return {};
+  }
 
   /// Returns the partition that a request names, or the owner of its key. `no_partition` if no owner is known.
   template <class Request>

@@ -30,24 +30,27 @@ bool local_replica::propose(propose_input input) {
   std::size_t weight = 0;
   for (const auto& proposed : input.entries)
     weight += proposed.payload.size() + 1;
-  auto last = core_.log().last();
   input.steady_time = steady_time();
-  step(std::move(input));
-  if (core_.log().last() <= last)
-    return false;
-  batcher.on_proposal(weight);
-  return true;
+  wake();
+  auto before = core_.waiting_proposals();
+  core_.step(std::move(input));
+  auto appended = core_.waiting_proposals() - before;
+  count_inputs(std::max<std::size_t>(appended, 1));
+  if (appended > 0)
+    batcher.on_proposals(appended, weight);
+  return appended > 0;
 }
 
 /// High priority keeps a flood of proposals or Raft messages from starving the flush.
-void local_replica::count_input() {
-  if (++inputs_since_flush_ == inputs_per_flush_max && !flushing_)
+void local_replica::count_inputs(std::size_t count) {
+  auto before = std::exchange(inputs_since_flush_, inputs_since_flush_ + count);
+  if (before < inputs_per_flush_max && inputs_since_flush_ >= inputs_per_flush_max && !flushing_)
     caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(&actor), flush_output{});
   schedule_flush();
 }
 
 void local_replica::schedule_flush() {
-  if (!flushing_ && !std::exchange(flush_pending_, true))
+  if (!flushing_ && !std::exchange(flush_pending_, true) && !is_flush_deferred_)
     caf::anon_send(caf::actor_cast<partition_actor>(&actor), flush_output{});
 }
 

@@ -68,14 +68,24 @@ public:
   void step(Input&& input) {
     wake();
     core_.step(std::forward<Input>(input));
-    count_input();
+    count_inputs(1);
   }
 
-  /// Returns false if the core rejected the proposal.
+  /// Returns false if the core has rejected all proposals.
   bool propose(propose_input input);
 
   /// Sends `flush_output` unless one is pending. It queues behind the waiting requests, so they share one flush.
   void schedule_flush();
+
+  /// Runs `handle`, and returns true if it needs a flush that is not scheduled. The caller must flush or schedule one.
+  [[nodiscard]] bool needs_flush_after(const auto& handle) {
+    if (flushing_ || flush_pending_ || is_flush_deferred_)
+      return handle(), false;
+    is_flush_deferred_ = true;
+    handle();
+    is_flush_deferred_ = false;
+    return std::exchange(flush_pending_, false);
+  }
 
   /// Call when `flush_output` arrives.
   void clear_flush_pending() noexcept {
@@ -203,7 +213,7 @@ public:
   stopwatch steady;
 
 private:
-  void count_input();
+  void count_inputs(std::size_t count);
 
   replica_owner& owner_;
   const caf::weak_actor_ptr& observer_;
@@ -217,6 +227,7 @@ private:
   std::size_t inputs_since_flush_ = 0; ///< Inputs since the last output.
   bool flush_pending_ = false;
   bool flushing_ = false;
+  bool is_flush_deferred_ = false; ///< True within `needs_flush_after`.
 };
 
 /// Returns an error suffix such as ": kommanderctl partition reseed n1 7".

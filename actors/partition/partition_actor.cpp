@@ -54,9 +54,11 @@ public:
     return {
       [this](propose& x) { return lead_or_forward(x, cost_of(x)); },
       [this](const flush_output&) { on_flush(); },
-      [this](const peer_messages& x) { replica_.is_running() ? on_messages(x) : on_newer_leader(x); },
-      [this](const wal_written& x) { on_written(x); },
-      [this](const batch_tick&) { on_batch_tick(); },
+      [this](const peer_messages& x) {
+        flush_after([&] { replica_.is_running() ? on_messages(x) : on_newer_leader(x); });
+      },
+      [this](const wal_written& x) { flush_after([&] { on_written(x); }); },
+      [this](const batch_tick&) { flush_after([&] { on_batch_tick(); }); },
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_suspected(x); },
       [this](const disk_degraded&) { on_disk_degraded(); },
@@ -105,6 +107,7 @@ public:
     if (core_.is_leader() && core_.is_quiesced() && !was_removed_)
       prompt_election();
     replica_.begin_stop();
+    proposals_.admit_round(); // rejects them
     replica_.sleep();
     replica_.pace_election();
     compactor_.demonitor_owners();
@@ -114,11 +117,24 @@ public:
 private:
   // -- inputs -----------------------------------------------------------------------------------------------------
 
+  /// Handles a message of the write path. If no other message waits, none could share the flush, so it follows at once.
+  void flush_after(const auto& handle) {
+    if (replica_.needs_flush_after(handle))
+      cafx::mailbox_is_empty(this) ? on_flush() : replica_.schedule_flush();
+  }
+
   /// Passes a request to a component, which responds now or later.
   template <class Result, class Part, class Request>
   caf::result<Result> serve(Part& part, Request& incoming) {
     auto promise = make_response_promise<caf::typed_response_promise<Result>>();
-    part.handle(incoming, responder<Result>{[promise](Result result) mutable { promise.deliver(std::move(result)); }});
+    if constexpr (std::is_same_v<Request, propose>) {
+      flush_after([&] { part.handle(incoming, {*this, std::move(promise)}); });
+    } else {
+      if constexpr (!std::is_same_v<Part, read_service>)
+        proposals_.admit_round(); // the sender may rely on the order
+      part.handle(incoming,
+                  responder<Result>{[promise](Result result) mutable { promise.deliver(std::move(result)); }});
+    }
     return caf::delegated<Result>{};
   }
 
@@ -149,6 +165,7 @@ private:
   }
 
   void on_messages(const peer_messages& received) {
+    proposals_.admit_round(); // while this node still leads
     replica_.step(write_pressure_input{parts_.writes->budget().exhausted()});
     for (const auto& message : received.messages) {
       auto rejected_before = core_.unknown_senders_rejected();
@@ -190,9 +207,10 @@ private:
   }
 
   void on_written(const wal_written& written) {
-    if (storage_.is_writing() && core_.is_leader())
-      round_pacer_.on_write(replica_.now() - replica_.batcher.written_at());
+    auto was_writing = storage_.is_writing();
     storage_.on_written(written);
+    if (was_writing && !storage_.is_writing() && core_.is_leader()) // only the start of the last write is known
+      round_pacer_.on_write(replica_.now() - replica_.batcher.written_at());
     reseed_.on_written(written);
     if (replica_.is_stopping())
       written.failure.empty() ? continue_stop() : quit();
@@ -230,6 +248,7 @@ private:
   }
 
   void on_tick() {
+    proposals_.admit_round();
     if (replica_.is_running() && core_.is_leader() && !core_.is_ready() && machine_.settled() > core_.applied_index())
       after_delivery(); // the leader was waiting for the clock
     replica_.tick();
@@ -264,6 +283,7 @@ private:
 
   void on_flush() {
     proposals_.admit_deferred();
+    proposals_.admit_round();
     replica_.clear_flush_pending();
     if (replica_.is_running())
       flush();
@@ -288,9 +308,9 @@ private:
       return false;
     auto now = replica_.now();
     auto time = round_pacer_.entry_linger();
-    auto should_wait = replica_.batcher.should_wait(now, storage_.is_writing(), core_.awaits_apply(),
+    auto should_wait = replica_.batcher.should_wait(now, storage_.holds_entries(), core_.awaits_apply(),
                                                     time.value_or(append_batcher::linger_max));
-    if (should_wait && time && !storage_.is_writing())
+    if (should_wait && time && !storage_.holds_entries())
       flush_at(replica_.batcher.written_at() + *time, now);
     return should_wait;
   }
@@ -340,6 +360,8 @@ private:
       return;
     if (out.role_changed)
       round_pacer_ = {}; // round numbers restart
+    if (out.acknowledgement)
+      complete(*out.acknowledgement);
     storage_.write(out, machine_.delivery.handled());
     reseed_.on_output(out.write, snapshots_.take_rejection());
     send_messages(std::move(out.messages));
@@ -373,30 +395,33 @@ private:
       report();
   }
 
-  /// Fills in fields that the core does not know and sends one batch per link. Drops messages for unlinked nodes.
+  /// Sends one batch per link.
   void send_messages(std::vector<raft_message> messages) {
-    std::map<raft_id, link_send> by_peer;
     for (auto& message : messages) {
-      if (auto* vote = std::get_if<vote_reply>(&message.body)) {
-        vote->clock = replica_.ticket_clock.wall_clock(replica_.now());
-      } else if (auto* ack = std::get_if<append_reply>(&message.body)) {
-        ack->awaits_commit = feeds_.has_readers();
-      } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {
-        beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.cannot_export();
-        beat->unneeded = beat->sleep ? beat->commit.index : monitor_.unneeded();
-        if (round_pacer_.sent(beat->round, replica_.now()))
-          sample_round_trip(); // a single voter needs no response
-      } else if (const auto* index_request = std::get_if<read_index_request>(&message.body)) {
-        round_pacer_.sent(index_request->request, replica_.now());
-      } else if (auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
-        reply->disk_full = parts_.disk->is_full();
-        // As a leader, this replica would reject proposals. Partition 0 would still serve the map and the roster.
-        reply->machine_hangs = reply->machine_hangs || (replica_.id && (machine_.halted() || !machine_.restored()));
-      }
-      by_peer[without_disk(message.to)].messages.push_back(std::move(message));
+      complete(message);
+      links_.add({parts_.links->find(without_disk(message.to)), std::move(message)});
     }
-    for (auto& [peer, batch] : by_peer)
-      caf::anon_send(parts_.links->find(peer), std::move(batch));
+    links_.send();
+  }
+
+  /// Fills in the fields that the core does not know.
+  void complete(raft_message& message) {
+    if (auto* vote = std::get_if<vote_reply>(&message.body)) {
+      vote->clock = replica_.ticket_clock.wall_clock(replica_.now());
+    } else if (auto* ack = std::get_if<append_reply>(&message.body)) {
+      ack->awaits_commit = feeds_.has_readers();
+    } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {
+      beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.cannot_export();
+      beat->unneeded = beat->sleep ? beat->commit.index : monitor_.unneeded();
+      if (round_pacer_.sent(beat->round, replica_.now()))
+        sample_round_trip(); // a single voter needs no response
+    } else if (const auto* index_request = std::get_if<read_index_request>(&message.body)) {
+      round_pacer_.sent(index_request->request, replica_.now());
+    } else if (auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
+      reply->disk_full = parts_.disk->is_full();
+      // As a leader, this replica would reject proposals. Partition 0 would still serve the map and the roster.
+      reply->machine_hangs = reply->machine_hangs || (replica_.id && (machine_.halted() || !machine_.restored()));
+    }
   }
 
   void report() {
@@ -427,7 +452,7 @@ private:
     for (const auto& each : reply.results)
       compactor_.plan.add_result_bytes(sizeof each + each.response.size());
     compactor_.plan.handled(machine_.delivery.handled(), reply.durable_index);
-    after_delivery();
+    flush_after([this] { after_delivery(); });
   }
 
   void on_halt() override {
@@ -506,6 +531,7 @@ private:
   /// Queues keep their memory only while entries arrive.
   void release_memory() {
     replica_.shrink();
+    proposals_.shrink();
     storage_.disk().shrink();
   }
 
@@ -538,6 +564,7 @@ private:
       machine_.abandon();
       return continue_stop();
     }
+    proposals_.admit_round();
     if (replica_.is_running())
       flush(/*may_batch=*/false); // callers get the responses that the core has already decided
     replica_.begin_stop();
@@ -638,6 +665,7 @@ private:
   replica_reporter reporter_{replica_, machine_, parts_};
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
   round_pacer round_pacer_;
+  link_batches links_;
   bool was_removed_ = false; ///< True if it stops because the partition was removed.
   std::optional<time_point>
     election_prompted_at_; ///< When this failed leader last prompted an election, if it still does.

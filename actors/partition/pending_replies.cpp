@@ -11,17 +11,26 @@ bool has_key(const std::optional<served_keys>& keys, std::uint32_t key_hash) {
 } // namespace
 
 proposal_id pending_replies::add(caller reply_to, std::optional<queue_cost> cost) {
-  if (auto* writer = std::get_if<proposer>(&reply_to); writer != nullptr && cost)
-    writer->entries = cost->entries;
   auto now = replica_.now();
   if (cost)
     overload_gate_.entered(now);
   return callers_.emplace_hint(callers_.end(), new_id(), waiting{std::move(reply_to), cost, now})->first;
 }
 
+proposal_id pending_replies::add(std::vector<proposer> callers, time_point now) {
+  auto first = new_id();
+  last_proposal_id_ += callers.size() - 1;
+  rounds_.emplace_hint(rounds_.end(), proposal_id{last_proposal_id_}, round{std::move(callers), first, now});
+  return first;
+}
+
+auto pending_replies::find_round(proposal_id id) -> round_table::iterator {
+  auto found = rounds_.lower_bound(id);
+  return found != rounds_.end() && found->second.first <= id ? found : rounds_.end();
+}
+
 /// Partition 0 is exempt, because administration must keep working under overload.
-std::optional<propose_result> pending_replies::check_overload() {
-  auto now = replica_.now();
+std::optional<propose_result> pending_replies::check_overload(time_point now) {
   if (!replica_.id || !overload_gate_.rejects(now))
     return std::nullopt;
   counters_.overload.record(now);
@@ -33,7 +42,9 @@ void pending_replies::respond(const std::vector<core_reply>& all) {
   if (!all.empty())
     release_budget(all);
   for (const auto& reply : all)
-    if (auto found = callers_.extract(reply.id); !found.empty()) {
+    if (auto of = find_round(reply.id); of != rounds_.end()) {
+      respond_to_proposer(of, reply);
+    } else if (auto found = callers_.extract(reply.id); !found.empty()) {
       found.mapped().reply = reply;
       if (!try_respond(found.mapped()))
         awaiting_apply_.push_back(std::move(found.mapped()));
@@ -42,6 +53,7 @@ void pending_replies::respond(const std::vector<core_reply>& all) {
 }
 
 void pending_replies::respond_applied() {
+  std::erase_if(unapplied_, [this](unapplied_proposal& pending) { return try_respond(pending); });
   std::erase_if(awaiting_apply_, [this](waiting& pending) { return try_respond(pending); });
 }
 
@@ -52,31 +64,44 @@ bool pending_replies::try_respond(waiting& next) {
 /// Runs before the responses are sent, because their callers may propose again immediately.
 void pending_replies::release_budget(const std::vector<core_reply>& all) {
   auto at = replica_.now();
-  for (const auto& reply : all) {
-    auto found = callers_.find(reply.id);
-    auto cost = found != callers_.end() ? std::exchange(found->second.cost, std::nullopt) : std::nullopt;
-    if (!cost)
-      continue;
-    budget_.release(*cost);
-    auto took = at - found->second.since;
-    reply.code == status::success ? overload_gate_.served(at, took) : overload_gate_.dropped();
-    if (reply.code == status::proposal_queue_full) {
-      overload_gate_.overflowed(at);
-      counters_.overload.record(at);
-    }
-    if (reply.code != status::success)
-      continue;
-    counters_.commits.record(took);
-    meter_.committed(at, took, cost->entries);
-    slow_commits_.record(took);
+  for (const auto& reply : all)
+    if (auto of = find_round(reply.id); of != rounds_.end())
+      record(reply.code, of->second.callers[distance(of->second.first, reply.id)].cost, at, at - of->second.since);
+    else if (auto found = callers_.find(reply.id); found != callers_.end() && found->second.cost)
+      record(reply.code, *std::exchange(found->second.cost, std::nullopt), at, at - found->second.since);
+}
+
+void pending_replies::record(status code, queue_cost cost, time_point at, time_span took) {
+  budget_.release(cost);
+  code == status::success ? overload_gate_.served(at, took) : overload_gate_.dropped();
+  if (code == status::proposal_queue_full) {
+    overload_gate_.overflowed(at);
+    counters_.overload.record(at);
   }
+  if (code != status::success)
+    return;
+  counters_.commits.record(took);
+  meter_.committed(at, took, cost.entries);
+  slow_commits_.record(took);
 }
 
 void pending_replies::fail_all(status code, const std::string& reason) {
   auto fail = [&](auto& reply_to) { reply_to.fail(*this, code, reason); };
+  auto fail_proposer = [&](proposer& each) {
+    counters_.count_proposal(code, each.cost.entries);
+    each.reply_to({code, {}, {}, {}, reason});
+  };
   for (const auto& [id, open] : callers_)
     budget_.release(open.cost.value_or(queue_cost{}));
   overload_gate_ = {};
+  for (auto& [last, open] : std::exchange(rounds_, {}))
+    for (auto& each : open.callers)
+      if (!each.has_reply) {
+        budget_.release(each.cost);
+        fail_proposer(each);
+      }
+  for (auto& pending : std::exchange(unapplied_, {}))
+    fail_proposer(pending.caller);
   for (auto& [id, open] : std::exchange(callers_, {}))
     std::visit(fail, open.reply_to);
   for (auto& pending : std::exchange(awaiting_apply_, {}))
@@ -85,28 +110,32 @@ void pending_replies::fail_all(status code, const std::string& reason) {
 
 // -- writes ---------------------------------------------------------------------------------------------------------
 
-bool pending_replies::proposer::respond(pending_replies& from, const core_reply& reply) {
-  const auto& machine = from.machine_;
-  if (!result)
-    result = from.result_of(reply, duplicate_of);
-  if (reply.code == status::success && result->code == status::success && reply.index > machine.delivery.handled()) {
-    if (!machine.halted())
-      return false;
-    result->code = status::pending; // not a success: an operator may still remove the entry
-    result->reason = "committed, but not applied on this node: " + machine.halt_error().reason;
-  }
-  if (result->code == status::success)
-    machine.delivery.explain(reply.index, duplicate_of, *result);
+void pending_replies::respond_to_proposer(round_table::iterator of, const core_reply& reply) {
+  auto& waiting_caller = of->second.callers[distance(of->second.first, reply.id)];
+  waiting_caller.has_reply = true;
+  std::optional<entry_origin> duplicate_of;
+  unapplied_proposal next{std::move(waiting_caller), reply.index, result_of(reply, duplicate_of), duplicate_of};
+  if (--of->second.open == 0)
+    rounds_.erase(of);
   if (reply.code == status::proposal_queue_full)
-    result->retry_after = from.overload_gate_.retry_after();
-  from.counters_.count_proposal(result->code, entries);
-  reply_to(std::move(*result));
-  return true;
+    next.result.retry_after = overload_gate_.retry_after();
+  if (!try_respond(next))
+    unapplied_.push_back(std::move(next));
 }
 
-void pending_replies::proposer::fail(const pending_replies& from, status code, const std::string& reason) const {
-  from.counters_.count_proposal(code, entries);
-  reply_to({code, {}, {}, {}, reason});
+bool pending_replies::try_respond(unapplied_proposal& next) {
+  auto& result = next.result;
+  if (result.code == status::success && next.index > machine_.delivery.handled()) {
+    if (!machine_.halted())
+      return false;
+    result.code = status::pending; // not a success: an operator may still remove the entry
+    result.reason = "committed, but not applied on this node: " + machine_.halt_error().reason;
+  }
+  if (result.code == status::success)
+    machine_.delivery.explain(next.index, next.duplicate_of, result);
+  counters_.count_proposal(result.code, next.caller.cost.entries);
+  next.caller.reply_to(std::move(result));
+  return true;
 }
 
 /// A committed entry can still be rejected when it is applied. Its outcome then replaces the core's reply.

@@ -1,5 +1,5 @@
 /// Persists the term, the vote and entries: sends them to the WAL writer and reports completion to the core. Only that
-/// completion releases the votes and acknowledgements that depend on the write (design rule 1).
+/// completion releases the votes that depend on the write (design rule 1). The writer sends a follower's acknowledgement.
 #pragma once
 
 #include "actors/partition/local_replica.hpp"
@@ -31,7 +31,10 @@ public:
       hint = commit_hint_ = safe_commit;
     partition_write work{replica_.id, out.state, out.truncate_from, std::move(out.append), hint, out.install, {}};
     work.kept = std::exchange(installed_state_, std::nullopt); // empty if the state machine already had the state
-    caf::anon_send(writer_, wal_write{std::move(work), out.write, client()});
+    wal_write request{std::move(work), out.write, client()};
+    if (auto& message = out.acknowledgement)
+      request.acknowledgement = routed_message{replica_.links.find(without_disk(message->to)), *std::move(message)};
+    caf::anon_send(writer_, std::move(request));
   }
 
   void on_written(const wal_written& written) {
@@ -47,6 +50,11 @@ public:
 
   [[nodiscard]] bool is_writing() const noexcept {
     return last_durable_write_ < last_submitted_write_;
+  }
+
+  /// True while new entries should wait for the current write, so that they share the next one.
+  [[nodiscard]] bool holds_entries() const noexcept {
+    return is_writing() && !replica_.core().may_outrun_own_disk();
   }
 
   /// Persists the delivered index if needed, so that a restart does not redeliver those entries as new. Returns true

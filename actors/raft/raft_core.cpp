@@ -59,33 +59,34 @@ void raft_core::step(const raft_message& message) {
 }
 
 void raft_core::step(propose_input input) {
-  auto* self = std::get_if<leader>(&role_);
-  if (has_failed() || input.entries.empty()) {
-    respond(input.id, has_failed() ? status::errored : status::invalid_argument);
-    return;
+  if (input.entries.empty())
+    return respond(input.id, has_failed() ? status::errored : status::invalid_argument);
+  if (out_.append.empty()) // further rounds may join this write, which tends to be as large as the pending one
+    out_.append.reserve(std::max(input.entries.size(), std::min<std::size_t>(proposals_.size(), 128)));
+  for (auto first = input.entries.begin(); first != input.entries.end(); ++input.id) {
+    auto end = std::ranges::find_if(first + 1, input.entries.end(), &proposed_entry::begins_proposal);
+    propose(input.id, {std::exchange(first, end), end}, input.steady_time);
   }
+}
+
+void raft_core::propose(proposal_id id, std::span<proposed_entry> entries, time_span steady_time) {
+  if (has_failed())
+    return respond(id, status::errored);
   wake();
-  if (self == nullptr || !is_ready() || self->transferee) {
-    respond(input.id, not_leader_status());
-    return;
-  }
+  if (!is_ready() || is_transferring_leadership())
+    return respond(id, not_leader_status());
   std::size_t weight = 0;
-  for (const auto& proposed : input.entries)
+  for (const auto& proposed : entries)
     weight += entry{}.weight() + proposed.type.size() + proposed.payload.size();
   auto uncommitted = distance(commit_index_, log_.last());
-  if (uncommitted + input.entries.size() > options_.proposal_queue_entries_max
+  if (uncommitted + entries.size() > options_.proposal_queue_entries_max
       || proposals_.size() >= options_.proposal_queue_entries_max
-      || uncommitted_bytes_ + weight > options_.proposal_queue_bytes_max) {
-    respond(input.id, status::proposal_queue_full);
-    return;
-  }
-  if (out_.append.empty()) // the next batch tends to be as large as the pending one
-    out_.append.reserve(std::clamp<std::size_t>(proposals_.size(), 4, 128));
-  auto ticket = input.entries.front().time;
-  for (auto& proposed : input.entries)
+      || uncommitted_bytes_ + weight > options_.proposal_queue_bytes_max)
+    return respond(id, status::proposal_queue_full);
+  for (auto& proposed : entries)
     append_entry({log_.last() + 1, state_.current_term, proposed.time, proposed.kind, std::move(proposed.type),
-                  std::move(proposed.payload), proposed.origin, proposed.key_hash, input.steady_time});
-  proposals_.push_back({input.id, log_.last(), state_.current_term, ticket, now_ + options_.proposal_timeout});
+                  std::move(proposed.payload), proposed.origin, proposed.key_hash, steady_time});
+  proposals_.push_back({id, log_.last(), state_.current_term, entries.front().time, now_ + options_.proposal_timeout});
 }
 
 void raft_core::step(const write_durable_input& input) {
@@ -247,6 +248,7 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
     out_.write = ++last_write_;
     submitted_index_ = log_.last();
     pending_writes_.push_back({last_write_, submitted_index_});
+    acknowledge_with_write();
   }
   auto current = current_soft_state();
   out_.role_changed = current.role != prev_soft_state_.role || current.term != prev_soft_state_.term;
@@ -282,6 +284,10 @@ void raft_core::shrink() {
   if (auto* self = std::get_if<leader>(&role_))
     for (auto& [id, peer] : self->peers)
       peer.shrink();
+}
+
+bool raft_core::may_outrun_own_disk() const noexcept {
+  return is_leader() && commit_index_ >= submitted_index_ && !is_write_queue_saturated(1);
 }
 
 bool raft_core::has_new_entries() const noexcept {

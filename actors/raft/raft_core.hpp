@@ -3,7 +3,7 @@
 ///
 /// The owner calls `step` and `tick` any number of times, then takes the output and carries it out:
 ///  1. If `output.needs_write()`: write `state`, `truncate_from` and `append` atomically, in the order of the write
-///     sequences. When they are durable, step with `write_durable_input{write}`.
+///     sequences. When they are durable, send `acknowledgement`, and step with `write_durable_input{write}`.
 ///  2. Send `messages` at once, without waiting for the write. The core holds votes and acknowledgements back until the
 ///     write that they depend on is durable.
 ///  3. Send `apply` to the state machine. Step with `applied_input{index}` after its response.
@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -57,11 +58,12 @@ struct proposed_entry {
   bytes payload;
   entry_origin origin = {};
   std::uint32_t key_hash = any_key;
+  bool begins_proposal = false; ///< True if the entry before it belongs to another proposal.
 };
 
-/// An atomic client proposal. Its response appears in `output.replies` under this `id`.
+/// A round of atomic client proposals. Each is appended or rejected by itself, and gets a response in `output.replies`.
 struct propose_input {
-  proposal_id id;
+  proposal_id id; ///< Of the first proposal. The others have the next ids.
   std::vector<proposed_entry> entries;
   time_span steady_time = {}; ///< Copied to `entry::steady_time`.
 };
@@ -206,6 +208,9 @@ struct raft_output {
   std::optional<snapshot_boundary> install; ///< Part of the write; applied before the truncation.
   log_index truncate_from;                  ///< First entry to remove. 0: none.
   std::vector<entry> append;
+  /// A follower's response to the entries of this write. It may leave only once the write is durable, and then without
+  /// waiting for the core.
+  std::optional<raft_message> acknowledgement;
   log_index commit;                   ///< Current commit index; a hint for the next write.
   std::vector<raft_message> messages; ///< Can be sent immediately.
   std::vector<entry> apply;           ///< Committed entries of all kinds, contiguous with the last batch.
@@ -287,6 +292,10 @@ public:
   /// holding them while a write is in flight, the owner batches many small writes and messages into a few large ones.
   /// Terms, votes, heartbeats, commits and responses are never held. `hold_apply` does the same for committed entries.
   raft_output take_output(bool hold_entries = false, bool hold_apply = false);
+
+  /// True on a leader whose written entries are all committed, if its write queue has room. It then need not hold new
+  /// entries for its own disk (design rule 8).
+  [[nodiscard]] bool may_outrun_own_disk() const noexcept;
 
   /// True if `hold_entries` would have an effect.
   [[nodiscard]] bool has_new_entries() const noexcept;
@@ -416,6 +425,7 @@ private:
   [[nodiscard]] bool state_is_durable() const noexcept;
   void send(raft_id to, raft_term term, raft_message_body body);
   void send(raft_id to, raft_message_body body);
+  void propose(proposal_id id, std::span<proposed_entry> entries, time_span steady_time);
   void append_entry(entry&& added);
   void truncate_log(log_index from);
   void advance_commit(log_index index);
@@ -488,6 +498,7 @@ private:
   [[nodiscard]] static bool is_well_formed(const raft_message& message, const append_request& request);
   void append_from_leader(const append_request& request);
   void acknowledge(bool resend);
+  void acknowledge_with_write();
   [[nodiscard]] log_index next_probe_index(const append_reply& reply) const noexcept;
   void maybe_commit();
   void replicate(raft_id peer, progress& state);

@@ -87,6 +87,18 @@ void raft_core::acknowledge(bool resend) {
   }
 }
 
+/// The acknowledgement may leave after this node has moved on to a later term. That is safe: the entries were in its log
+/// when it voted, and the vote is written after them. So the leader cannot tell it from a slow message.
+void raft_core::acknowledge_with_write() {
+  const auto* self = std::get_if<follower>(&role_);
+  auto index = std::min(match_index_, submitted_index_);
+  if (self == nullptr || !self->leader || out_.append.empty() || !state_is_durable() || index <= acked_index_)
+    return;
+  acked_index_ = index;
+  out_.acknowledgement = raft_message{options_.partition, options_.self, self->leader, state_.current_term,
+                                      append_reply{false, index, log_position{}, log_.last()}};
+}
+
 void raft_core::on(const raft_message& message, const heartbeat& beat) {
   record_leader_contact(message.from);
   if (has_failed())

@@ -18,7 +18,8 @@ session_table::lookup_result session_table::look_up(const entry_origin& origin, 
   const auto* known = find(origin.client);
   if (known == nullptr)
     return {check_new_session(origin.sequence, milliseconds), {}};
-  if (auto done = known->results.find(origin.sequence); done != known->results.end()) {
+  if (auto done = origin.sequence > known->last ? known->results.end() : known->results.find(origin.sequence);
+      done != known->results.end()) {
     const auto& first = done->second;
     auto is_comparable = first.fingerprint != 0 && origin.fingerprint != 0;
     if (is_comparable && first.fingerprint != origin.fingerprint)
@@ -67,8 +68,8 @@ session_table::lookup_result session_table::commit(const entry& committed, std::
   mine.last = std::max(mine.last, sequence);
   highest_sequence_ = std::max(highest_sequence_, sequence);
   if (mine.results.size() == results_max && !is_same_proposal)
-    mine.evict_oldest(); // first, so that the array does not grow
-  mine.results[sequence] = {committed.time, committed.index, fingerprint};
+    mine.evict_oldest();
+  mine.results.insert_or_assign(mine.results.end(), sequence, result{committed.time, committed.index, fingerprint});
   if (is_first_result) {
     add_to_indexes(client, mine);
     evict(limits_.with_results, client);
@@ -153,6 +154,8 @@ void session_table::evict(std::size_t with_results, client_id exempt) {
 /// Reuses the index nodes, so a request of an open session allocates nothing here.
 void session_table::touch(client_id client, session& known) {
   auto before = std::exchange(known.last_active, offset_steady_micros(steady_time_));
+  if (before == known.last_active) // the entries of a round share their time
+    return;
   for (auto* index :
        {known.is_time_based() ? &time_based_sessions_ : &counter_based_sessions_, &sessions_with_results_})
     if (auto node = index->extract({before, client})) {

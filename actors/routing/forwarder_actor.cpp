@@ -4,15 +4,18 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "actors/caf/request_sender.hpp"
 #include "actors/common/times.hpp"
 #include "actors/common/unowned_keys.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/routing/client_sessions.hpp"
+#include "actors/routing/proposal_list.hpp"
 #include "kommander/call.hpp"
 #include "kommander/detail/overload_gate.hpp"
 #include "kommander/retry.hpp"
@@ -26,6 +29,9 @@ using std::chrono::milliseconds;
 /// Delay between attempts. Also the resolution of timeouts.
 constexpr milliseconds attempt_delay{20};
 
+/// So many proposals are sent at once, because a flood would otherwise keep `forwarder_flush` from its turn.
+constexpr std::size_t unsent_max = 256;
+
 /// How long to keep waiting for a former leader's worker.
 constexpr milliseconds former_worker_grace{1000};
 
@@ -38,6 +44,12 @@ struct sent_attempt {
   std::uint64_t number = 0;
   partition_id partition;
   time_point sent_at{};
+};
+
+/// An attempt of a proposal that waits for its list, or is part of one.
+struct listed_attempt {
+  std::uint64_t id = 0;
+  sent_attempt attempt;
 };
 
 struct served_attempt {
@@ -181,6 +193,7 @@ public:
       [this](query& app_request) { return submit(std::move(app_request)); },
       [this](worker_request& app_request) { return submit(std::move(app_request)); },
       [this](const forwarder_tick&) { on_tick(); },
+      [this](const forwarder_flush&) { send_lists(); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const local_leadership_changed& change) {
         if (change.leads)
@@ -317,12 +330,78 @@ private:
     if (led_partitions_.contains(partition_in(open.app_request)) && !std::holds_alternative<query>(open.app_request))
       return propose_locally(id);
     auto attempt = begin_attempt(open);
-    request(parts_.caller, caf::infinite, forwarded_request{open.app_request})
-      .then([=, this](forwarded_reply& reply) { on_reply(id, attempt, std::move(reply), /*was_local=*/false); },
-            [=, this](const caf::error&) {
-              on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, /*was_local=*/false);
-            });
+    if (const auto* proposal = std::get_if<propose>(&open.app_request);
+        proposal != nullptr && proposal_list::takes(*proposal))
+      return add_to_list({id, attempt});
+    send_lists(); // earlier proposals stay ahead
+    send_alone({id, attempt});
   }
+
+  void send_alone(const listed_attempt& next) {
+    ask_leader(pending_requests_.at(next.id).app_request, [next, this](forwarded_reply& reply) {
+      on_reply(next.id, next.attempt, std::move(reply), /*was_local=*/false);
+    });
+  }
+
+  void ask_leader(application_request what, auto on_result) {
+    auto on_error = [on_result](const caf::error&) {
+      forwarded_reply ended{status::replication_failed, {}, "this node has ended", {}};
+      on_result(ended);
+    };
+    request(parts_.caller, caf::infinite, forwarded_request{std::move(what)})
+      .then(std::move(on_result), std::move(on_error));
+  }
+
+  // -- lists ----------------------------------------------------------------------------------------------------------
+
+  void add_to_list(const listed_attempt& next) {
+    unsent_.push_back(next);
+    if (unsent_.size() >= unsent_max || (pending_requests_.size() == 1 && cafx::mailbox_is_empty(this)))
+      send_lists();
+    else if (unsent_.size() == 1)
+      send(this, forwarder_flush{});
+  }
+
+  void send_lists() {
+    std::erase_if(unsent_, [this](const listed_attempt& each) {
+      auto found = pending_requests_.find(each.id);
+      return found == pending_requests_.end() || found->second.tracker.attempts() != each.attempt.number;
+    });
+    auto partition_of = [](const listed_attempt& each) { return each.attempt.partition; };
+    if (!std::ranges::is_sorted(unsent_, {}, partition_of))
+      std::ranges::stable_sort(unsent_, {}, partition_of);
+    for (std::span rest{unsent_}; !rest.empty();) {
+      std::size_t size = 1;
+      while (size < std::min(rest.size(), proposal_list::size_max)
+             && proposal_list::follows(proposal_of(rest[size]), proposal_of(rest[size - 1])))
+        ++size;
+      size == 1 ? send_alone(rest.front()) : send_list(rest.first(size));
+      rest = rest.subspan(size);
+    }
+    unsent_.clear();
+  }
+
+  void send_list(std::span<const listed_attempt> members) {
+    auto list = proposal_list::begin(proposal_of(members.front()), members.size());
+    for (const auto& each : members)
+      proposal_list::add(list, proposal_of(each));
+    ask_leader(std::move(list), [this, sent = std::vector(std::from_range, members)](forwarded_reply& reply) {
+      auto* batch = reply.response ? std::get_if<propose_batch_result>(&*reply.response) : nullptr;
+      if (reply.response && (batch == nullptr || batch->results.size() != sent.size())) {
+        reply = {status::replication_failed, {}, "the leader has sent a wrong number of results", {}};
+        batch = nullptr;
+      }
+      for (std::size_t i = 0; i < sent.size(); ++i)
+        on_reply(sent[i].id, sent[i].attempt, batch != nullptr ? reply_with(std::move(batch->results[i])) : reply,
+                 /*was_local=*/false);
+    });
+  }
+
+  [[nodiscard]] const propose& proposal_of(const listed_attempt& member) const {
+    return std::get<propose>(pending_requests_.at(member.id).app_request);
+  }
+
+  // -- attempts -------------------------------------------------------------------------------------------------------
 
   /// Gives a sessionless proposal a sequence number in one of this node's sessions.
   void assign_sequence(pending_request& open) {
@@ -472,7 +551,7 @@ private:
         std::ranges::for_each(response.results, complete);
       else
         complete(response);
-      promise.deliver(std::move(response));
+      cafx::deliver(*this, std::move(promise), std::move(response));
     };
     std::visit(deliver, ended.promise);
   }
@@ -587,6 +666,7 @@ private:
   forwarder_parts parts_;
   std::unique_ptr<budget_share> share_;
   std::map<std::uint64_t, pending_request> pending_requests_; ///< By id, so the oldest comes first.
+  std::vector<listed_attempt> unsent_;                        ///< For the next lists.
   std::uint64_t last_request_id_ = 0;
   client_sessions sessions_{{.seed = parts_.seed}};
   seeded_random jitter_{~parts_.seed};

@@ -29,14 +29,17 @@ namespace kommander {
 /// Self-message that fires periodically while requests are pending.
 struct forwarder_tick {};
 
+/// Self-message behind the waiting proposals: send those that have been collected.
+struct forwarder_flush {};
+
 /// This node has become the ready leader of a partition, or has ceased to be.
 struct local_leadership_changed {
   partition_id partition;
   bool leads = false;
 };
 
-using forwarder_actor =
-  cafx::extended<log_actor, void(forwarder_tick), void(leader_moved), void(local_leadership_changed)>;
+using forwarder_actor = cafx::extended<log_actor, void(forwarder_tick), void(forwarder_flush), void(leader_moved),
+                                       void(local_leadership_changed)>;
 
 struct forwarder_parts {
   node_caller_actor caller;
@@ -64,4 +67,5 @@ forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'320, kommander::forwarder_tick)
+KOMMANDER_LOCAL_MESSAGE(20'324, kommander::forwarder_flush)
 KOMMANDER_LOCAL_MESSAGE(20'322, kommander::local_leadership_changed)

@@ -21,6 +21,7 @@ struct group_response {
   write_sequence first;
   write_sequence last;
   wal_write_client client;
+  std::optional<routed_message> acknowledgement = {};
 };
 
 /// A group write that ran out of space.
@@ -84,7 +85,7 @@ private:
       if (!std::exchange(linger_timer_armed_, true))
         delayed_send(this, options_.wal_group_linger, wal_flush{});
     } else {
-      schedule_flush();
+      cafx::mailbox_is_empty(this) && !flush_sent_ ? flush() : schedule_flush();
     }
   }
 
@@ -217,6 +218,8 @@ private:
         response = responses.insert(response, {partition, next.sequence, {}, {}});
       response->last = next.sequence;
       response->client = std::move(next.client);
+      if (next.acknowledgement) // it covers the earlier ones, or has a later term
+        response->acknowledgement = std::move(next.acknowledgement);
       group.push_back(std::move(next.work));
       queued_writes_.pop_front();
     }
@@ -228,6 +231,10 @@ private:
     if (retry_if_disk_full(written))
       return blocked_groups_.push_back({std::move(group), std::move(responses)});
     if (written.ok()) {
+      for (auto& to : responses)
+        if (to.acknowledgement)
+          acknowledgements_.add(*std::move(to.acknowledgement));
+      acknowledgements_.send(); // first, because a leader waits for them
       for (const auto& to : responses)
         caf::anon_send(to.client, wal_written{to.partition, to.last, {}});
       return;
@@ -284,6 +291,7 @@ private:
   std::deque<operation> deferred_; ///< Operations behind those writes. Empty unless the writer lacks space.
   bool lacks_space_ = false;       ///< True while a retry is scheduled.
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
+  link_batches acknowledgements_;
   bool flush_sent_ = false;
   bool linger_timer_armed_ = false; ///< True while a delayed `wal_flush` is pending.
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/common/node_counters.hpp"
+#include "actors/wal_scheduler/link_batches.hpp"
 #include "kommander/config.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/types.hpp"
@@ -41,6 +42,8 @@ struct wal_write {
   partition_write work;
   write_sequence sequence;
   wal_write_client client;
+  /// The writer sends it right after the sync, and never after a failure. A later one of the partition may replace it.
+  std::optional<routed_message> acknowledgement = {};
 };
 
 /// Equivalent to sending the writes in order, but wakes the writer only once.

@@ -252,6 +252,8 @@ void peer_link_impl::on_send(link_send& batch) {
       send_queue_.push(std::move(message));
     else // for another disk of this node
       ++counters_.dropped_messages;
+  if (cafx::mailbox_is_empty(this))
+    return flush();
   if (unflushed_messages_ == 0)
     send(this, flush_link{});
   unflushed_messages_ += batch.messages.size();

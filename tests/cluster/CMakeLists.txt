@@ -10,6 +10,7 @@ kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_te
                 tail_test.cpp traps_test.cpp counter_test.cpp waits_test.cpp workers_test.cpp flush_test.cpp following_test.cpp responses_test.cpp reseed_test.cpp reports_test.cpp versions_test.cpp
                 broken_import_test.cpp field_orders_test.cpp slow_snapshot_test.cpp
                 LINK cluster_fixture kommander kommander_linearizability)
+kommander_tests(cluster_rounds SOURCES rounds_test.cpp LINK cluster_fixture kommander kommander_allocation)
 kommander_tests(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
 kommander_tests(cluster_real_time SOURCES versions_tcp_test.cpp machine_names_test.cpp lone_founder_test.cpp setup_test.cpp call_test.cpp threads_test.cpp application_threads_test.cpp worker_threads_test.cpp report_threads_test.cpp
                 LINK kommander cluster_fixture REAL_TIME)

@@ -22,7 +22,8 @@ namespace kommander::sim {
 struct disk_write {
   write_sequence sequence;
   partition_write content;
-  std::vector<entry> prefix = {}; ///< Entries that a snapshot includes, if it replaces the log.
+  std::vector<entry> prefix = {};                 ///< Entries that a snapshot includes, if it replaces the log.
+  std::vector<raft_message> acknowledgement = {}; ///< At most one. The writer sends it after the sync.
 };
 
 /// Durable content of one partition.

@@ -212,6 +212,8 @@ void sim_node::end_writes(std::uint64_t tick) {
       auto& x = replica_of(done.content.partition);
       if (context_.trace.on())
         context_.trace.line(id_, x.partition, "write " + to_string(done.sequence) + " is durable");
+      auto acknowledgement = done.acknowledgement;
+      send(acknowledgement, tick); // even if the replica has stopped meanwhile
       if (!x.core || seeded("durable-before-sync"))
         return;
       x.durable = done.sequence;
@@ -395,7 +397,7 @@ void sim_node::drain(replica& x, std::uint64_t tick, bool may_hold) {
   }
   if (!x.core->has_output())
     return;
-  auto hold = may_hold && context_.settings.holds_entries && x.durable < x.written;
+  auto hold = may_hold && context_.settings.holds_entries && x.durable < x.written && !x.core->may_outrun_own_disk();
   auto out = x.core->take_output(hold);
   context_.counts.last_resorts += out.role_changed && x.core->is_leader() && x.core->is_in_maintenance(id_) ? 1 : 0;
   if (context_.settings.is_read_only(id_) && !std::holds_alternative<follower>(x.core->role()) && !x.core->has_failed())
@@ -473,6 +475,10 @@ void sim_node::write(replica& x, raft_output& out, std::uint64_t tick) {
     job.content.kept = elastic_->replica(x.partition).take_installed();
   if (out.install && !out.install->keeps_tail)
     job.prefix = context_.facts.committed_entries(x.partition, *out.install);
+  if (out.acknowledgement)
+    job.acknowledgement.push_back(*std::move(out.acknowledgement));
+  if (seeded("acknowledgement-before-sync"))
+    send(job.acknowledgement, tick), job.acknowledgement.clear();
   disk_.submit(std::move(job), tick);
   if (seeded("durable-before-sync")) {
     x.core->step(write_durable_input{out.write});

@@ -1,7 +1,7 @@
 /// Decides how long a leader holds back new entries, so that one write and one message carry many proposals. Pure.
 ///
 /// New entries wait for three things:
-///  - completion of the leader's current write (group commit);
+///  - the previous round, until it is written here or committed (group commit);
 ///  - the responses to earlier proposals: if the disk or the CPU is the bottleneck, one large round is cheaper than two
 ///    that overlap;
 ///  - the next proposals of callers that just got a response, because most callers propose again at once. This wait
@@ -29,10 +29,10 @@ public:
 
   explicit append_batcher(std::size_t bytes_max) noexcept : bytes_max_{bytes_max} {}
 
-  void on_proposal(std::size_t bytes) noexcept {
+  void on_proposals(std::size_t count, std::size_t bytes) noexcept {
     batch_bytes_ += bytes;
-    ++proposals_;
-    expected_proposals_ -= std::min<std::size_t>(expected_proposals_, 1);
+    proposals_ += count;
+    expected_proposals_ -= std::min(expected_proposals_, count);
   }
 
   /// Starts a new batch.

@@ -10,6 +10,9 @@ namespace {
 
 constexpr std::size_t type_bytes_max = 255;
 
+/// A list of this length is admitted at once, because a flood of proposals would otherwise keep the flush from its turn.
+constexpr std::size_t waiting_proposals_max = 256;
+
 /// Maximum number of expired tickets that one proposal rolls back.
 constexpr std::size_t expired_tickets_max = 128;
 
@@ -37,24 +40,6 @@ bool may_use_reserve(const propose& request, const reserve_filter& filter) try {
          && std::ranges::all_of(request.payloads, [&](const bytes& payload) { return filter(request.type, payload); });
 } catch (...) {
   return false;
-}
-
-/// Collects the results of one `propose_batch`.
-struct open_batch {
-  responder<propose_batch_result> reply_to;
-  propose_batch_result result;
-  std::size_t missing = 0;
-};
-
-/// Keeps a batch result small enough to send to another process.
-void limit_responses(propose_batch_result& batch) {
-  std::size_t sum = 0;
-  for (auto& each : batch.results) {
-    auto size = each.response.size() + (each.code == status::rejected ? each.reason.size() : 0);
-    if (sum += size; size > 0 && sum > batch_responses_bytes_max)
-      each = {status::result_lost, each.ticket, each.index, each.leader,
-              "committed, but the responses are too large; use smaller batches"};
-  }
 }
 
 } // namespace
@@ -86,14 +71,37 @@ queue_cost cost_of(const propose_batch& request) noexcept {
   return cost;
 }
 
-void proposal_admission::handle(propose& request, responder<propose_result> reply_to) {
-  admit(request, std::move(reply_to), !closes_session(request));
+// -- rounds -----------------------------------------------------------------------------------------------------------
+
+void proposal_admission::handle(propose& request, proposal_caller reply_to) {
+  waiting_.emplace_back(std::move(request), std::move(reply_to));
+  waiting_.size() < waiting_proposals_max ? replica_.schedule_flush() : admit_round();
 }
 
-void proposal_admission::admit(propose& request, responder<propose_result> reply_to, bool may_reject) {
+void proposal_admission::admit_round() {
+  if (waiting_.empty())
+    return;
+  auto next = begin_round(waiting_.size());
+  for (auto& [request, reply_to] : waiting_)
+    admit(next, request, std::move(reply_to), !closes_session(request));
+  waiting_.clear();
+  end_round(next);
+}
+
+auto proposal_admission::begin_round(std::size_t size) const -> round {
+  auto map = replica_.links.map();
+  round result{replica_.now(), machine_.check_leading(), evaluate_disks(), map && map->format >= 3};
+  result.entries.reserve(size);
+  result.callers.reserve(size);
+  return result;
+}
+
+void proposal_admission::admit(round& into, propose& request, proposal_caller reply_to, bool may_reject) {
   auto cost = cost_of(request);
-  auto origin = origin_of(request);
-  if (auto early = early_result(request, origin, may_reject)) {
+  entry_origin origin{request.client, request.sequence};
+  if (request.client && into.has_fingerprints)
+    origin.fingerprint = fingerprint_of(request);
+  if (auto early = early_result(into, request, origin, may_reject)) {
     decline(cost);
     wake_if_disk_full();
     counters_.count_proposal(early->code, cost.entries);
@@ -104,20 +112,33 @@ void proposal_admission::admit(propose& request, responder<propose_result> reply
   if (auto wait = wait_for(request.not_before);
       wait <= not_before_wait_max && (wait.count() > 0 || deferred_.contains(request.not_before)))
     return defer(request, std::move(reply_to));
-  auto ticket = issue_ticket();
   auto decide_within = std::min(request.decide_within, decide_within_max);
   auto decide_before = decide_within.count() == 0 ? 0 : microseconds_of(replica_.steady_time() + decide_within);
   auto kind = request.auto_commit ? entry_kind::command : entry_kind::prepared;
-  std::vector<proposed_entry> entries;
-  entries.reserve(request.payloads.size());
+  auto first = into.entries.size();
   if (closes_session(request))
-    entries.push_back({ticket, entry_kind::noop, request.type, {}, origin});
+    into.entries.push_back({{}, entry_kind::noop, request.type, {}, origin});
   for (auto& payload : request.payloads) {
     auto content =
       request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key.hash(), request.owner);
-    entries.push_back({ticket, kind, request.type, std::move(content), origin, request.key.hash()});
+    into.entries.emplace_back(hlc_timestamp{}, kind, request.type, std::move(content), origin, request.key.hash());
   }
-  append(std::move(entries), pending_replies::proposer{std::move(reply_to)}, cost);
+  into.entries[first].begins_proposal = true;
+  into.callers.emplace_back(std::move(reply_to), cost);
+  replies_.enter(into.now);
+}
+
+/// The tickets come last, so that each is later than the `not_before` that its proposal has passed.
+void proposal_admission::end_round(round& admitted) {
+  if (admitted.callers.empty())
+    return;
+  auto ticket = replica_.ticket_clock.issue(admitted.now, admitted.callers.size());
+  --ticket.time;
+  for (auto& each : admitted.entries) {
+    ticket.time += each.begins_proposal ? 1 : 0;
+    each.time = ticket;
+  }
+  replica_.propose({replies_.add(std::move(admitted.callers), admitted.now), std::move(admitted.entries)});
 }
 
 void proposal_admission::handle(propose_batch& request, responder<propose_batch_result> reply_to) {
@@ -131,33 +152,33 @@ void proposal_admission::handle(propose_batch& request, responder<propose_batch_
   }
   if (count == 0)
     return reply_to({});
-  auto batch =
-    std::make_shared<open_batch>(open_batch{std::move(reply_to), {std::vector<propose_result>(count)}, count});
+  auto batch = std::make_shared<open_batch>(std::move(reply_to), count);
+  auto next = begin_round(count);
   auto may_reject = true; // once one entry is admitted, none is shed, or a large batch would never succeed
+  propose one{.partition = request.partition,
+              .payloads = {},
+              .client = request.client,
+              .expected_term = request.expected_term,
+              .not_before = request.not_before,
+              .owner = request.owner};
   for (std::size_t i = 0; i < count; ++i) {
     auto& from = request.entries[i];
-    propose one{request.partition, std::move(from.type), std::move(from.payload)};
+    one.type = std::move(from.type);
+    one.payloads.clear(); // keeps its memory for the whole batch
+    one.payloads.push_back(std::move(from.payload));
     one.auto_commit = from.auto_commit;
     one.expected_generation = from.expected_generation;
     one.key = from.key;
-    one.expected_term = request.expected_term;
-    one.not_before = request.not_before;
-    one.client = request.client;
-    one.owner = request.owner;
     one.sequence = request.sequence == 0 ? 0 : request.sequence + i;
     one.decide_within = from.auto_commit ? std::chrono::milliseconds{0} : request.decide_within;
-    auto on_result = [batch, i](propose_result result) {
-      batch->result.results[i] = std::move(result);
-      if (--batch->missing > 0)
-        return;
-      limit_responses(batch->result);
-      batch->reply_to(std::move(batch->result));
-    };
-    auto missing = batch->missing;
-    admit(one, on_result, may_reject);
-    may_reject = may_reject && batch->missing < missing;
+    auto missing = batch->missing();
+    admit(next, one, {batch, i}, may_reject);
+    may_reject = may_reject && batch->missing() < missing;
   }
+  end_round(next);
 }
+
+// -- decisions and checkpoints ----------------------------------------------------------------------------------------
 
 void proposal_admission::handle(const commit_proposal& request, responder<propose_result> reply_to) {
   decide(request, verdict::commit, std::move(reply_to));
@@ -203,15 +224,14 @@ void proposal_admission::decide(const commit_proposal& request, verdict decision
   if (open != nullptr && is_overdue(*open))
     roll_back_overdue({ticket}); // the next tick would be too late. An earlier commit in the log still wins
   auto parts = open != nullptr ? open->entries.size() : 1;
-  auto time = issue_ticket();
   std::vector<proposed_entry> entries;
   for (std::uint64_t i = 0; i < parts; ++i) {
     ticket_decision content{.ticket = ticket, .what = decision, .part = i, .parts = parts, .owner = request.owner};
     if (const auto* part = open != nullptr ? &open->entries[i] : nullptr)
       content = {ticket, decision, i, parts, true, part->type, part->payload, part->origin, open->key_hash};
-    entries.push_back({time, entry_kind::decision, {}, encode(content)});
+    entries.push_back({{}, entry_kind::decision, {}, encode(content)});
   }
-  append(std::move(entries), pending_replies::proposer{std::move(reply_to)}, small_request_cost);
+  append(std::move(entries), std::move(reply_to));
 }
 
 void proposal_admission::handle(const checkpoint&, responder<propose_result> reply_to) {
@@ -221,24 +241,22 @@ void proposal_admission::handle(const checkpoint&, responder<propose_result> rep
                              "earlier proposals of " + replica_.name()
                                + " are not committed yet, but a checkpoint covers them; retry later"};
   if (!error)
-    return append({{issue_ticket(), entry_kind::checkpoint, {}, {}}}, pending_replies::proposer{std::move(reply_to)},
-                  small_request_cost);
+    return append({{{}, entry_kind::checkpoint, {}, {}}}, std::move(reply_to));
   decline(small_request_cost);
   replica_.reject(reply_to, std::move(*error));
 }
 
-void proposal_admission::append(std::vector<proposed_entry> entries, pending_replies::caller reply_to,
-                                queue_cost cost) {
-  replica_.propose({replies_.add(std::move(reply_to), cost), std::move(entries)});
+/// Appends a decision or a checkpoint, as a round of its own.
+void proposal_admission::append(std::vector<proposed_entry> entries, responder<propose_result> reply_to) {
+  round alone{.now = replica_.now(), .refusal = {}, .disks = {}, .entries = std::move(entries)};
+  alone.entries.front().begins_proposal = true;
+  alone.callers.emplace_back(std::move(reply_to), small_request_cost);
+  replies_.enter(alone.now);
+  end_round(alone);
 }
 
-entry_origin proposal_admission::origin_of(const propose& request) const {
-  entry_origin origin{request.client, request.sequence};
-  if (!request.client)
-    return origin;
-  if (auto map = replica_.links.map(); map && map->format >= 3)
-    origin.fingerprint = fingerprint_of(request);
-  return origin;
+void proposal_admission::append(std::vector<proposed_entry> entries, pending_replies::requester waiting) {
+  replica_.propose({replies_.add(std::move(waiting), queue_cost{}), std::move(entries)});
 }
 
 hlc_timestamp proposal_admission::issue_ticket() const {
@@ -267,7 +285,7 @@ std::chrono::milliseconds proposal_admission::wait_for(const hlc_timestamp& not_
 }
 
 /// Deferred proposals stay charged to the budget, so they must leave capacity for the others.
-void proposal_admission::defer(propose& request, responder<propose_result> reply_to) {
+void proposal_admission::defer(propose& request, proposal_caller reply_to) {
   auto taken = budget_.budget().used();
   if (queue_cost twice{2 * taken.entries, 2 * taken.bytes}; budget_.budget().clamped(twice) != twice) {
     decline(cost_of(request));
@@ -280,14 +298,16 @@ void proposal_admission::defer(propose& request, responder<propose_result> reply
   auto time = request.not_before;
   if (!deferred_.contains(time))
     set_timer_(wait_for(time));
-  deferred_.emplace(time, deferred_proposal{std::move(request), std::move(reply_to)});
+  deferred_.emplace(time, waiting_proposal{request, std::move(reply_to)});
 }
 
 void proposal_admission::admit_deferred() {
   while (!deferred_.empty() && wait_for(deferred_.begin()->first).count() == 0) {
     auto next = std::move(deferred_.extract(deferred_.begin()).mapped());
     next.request.not_before = {};
-    admit(next.request, std::move(next.reply_to), /*may_reject=*/false);
+    auto alone = begin_round(1);
+    admit(alone, next.request, std::move(next.reply_to), /*may_reject=*/false);
+    end_round(alone);
   }
   if (deferred_.empty())
     return;
@@ -338,7 +358,7 @@ void proposal_admission::roll_back_overdue(const std::vector<hlc_timestamp>& tic
                     entries.size());
   expiring_tickets_ = true;
   auto on_done = [this](const auto&) { expiring_tickets_ = false; };
-  append(std::move(entries), pending_replies::requester{on_done, on_done}, {});
+  append(std::move(entries), pending_replies::requester{on_done, on_done});
 }
 
 std::optional<std::chrono::milliseconds> proposal_admission::next_expiry() const {
@@ -390,18 +410,18 @@ void proposal_admission::raise_version() {
   raising_version_ = true;
   auto on_done = [this](const auto&) { raising_version_ = false; };
   append({{issue_ticket(), entry_kind::control, {}, encode(version_raise{version})}},
-         pending_replies::requester{on_done, on_done}, {});
+         pending_replies::requester{on_done, on_done});
 }
 
 // -- rejections -------------------------------------------------------------------------------------------------------
 
 /// Returns a rejection, or the result of an earlier attempt. Empty: the core must decide.
-std::optional<propose_result> proposal_admission::early_result(const propose& request, const entry_origin& origin,
-                                                               bool may_reject) const {
+std::optional<propose_result> proposal_admission::early_result(const round& current, const propose& request,
+                                                               const entry_origin& origin, bool may_reject) const {
   if (auto error = validate_content(request))
     return error;
-  if (auto error = machine_.check_leading())
-    return rejection(error->code, std::move(error->reason));
+  if (current.refusal)
+    return rejection(current.refusal->code, current.refusal->reason);
   const auto& state = machine_.state();
   if (!replica_.id && !state.map().map().version && machine_.handles.version > 1)
     return rejection(status::restore_in_progress,
@@ -421,7 +441,7 @@ std::optional<propose_result> proposal_admission::early_result(const propose& re
     return reject_counter_session(known.what);
   // goes through the log; rejecting would deny the first attempt
   if (known.what == session_table::request_state::done) {
-    auto full = check_disk_space(request);
+    auto full = check_disk_space(current.disks, request);
     return full ? std::optional{rejection(status::pending, "the request is committed, but " + full->reason)}
                 : std::nullopt;
   }
@@ -433,9 +453,9 @@ std::optional<propose_result> proposal_admission::early_result(const propose& re
     expired.first_sequence = state.sessions().first_sequence(state.milliseconds());
     return expired;
   }
-  if (auto error = check_disk_space(request))
+  if (auto error = check_disk_space(current.disks, request))
     return error;
-  if (auto error = may_reject ? replies_.check_overload() : std::nullopt)
+  if (auto error = may_reject ? replies_.check_overload(current.now) : std::nullopt)
     return error;
   return request.auto_commit ? std::nullopt : check_undecided_limit();
 }
@@ -586,8 +606,8 @@ disk_verdict proposal_admission::evaluate_disks() const {
                            last_tick_ - core.options().start_election_timeout);
 }
 
-std::optional<propose_result> proposal_admission::check_disk_space(const propose& request) const {
-  auto found = evaluate_disks();
+std::optional<propose_result> proposal_admission::check_disk_space(const disk_verdict& found,
+                                                                   const propose& request) const {
   if (found.full.empty() || may_use_reserve(request, machine_.handles.may_use_reserve))
     return std::nullopt;
   auto reason = replica_.name() + " is not accepting proposals, because the disk is full on "

@@ -1,5 +1,8 @@
 /// Turns proposals, decisions and checkpoints into entries, or rejects them with a reason. On the leader, it also rolls
 /// back proposals that were not decided in time and transfers leadership when the disk is full.
+///
+/// A proposal first joins a list. `admit_round` then checks the partition, reads the clocks and feeds the core once for all
+/// of them. The clocks are read after the last arrival, so no ticket and no lease begins before its request.
 #pragma once
 
 #include <functional>
@@ -30,7 +33,17 @@ public:
       disk_{*parts.disk},
       set_timer_{std::move(set_timer)} {}
 
-  void handle(propose& request, responder<propose_result> reply_to);
+  /// Adds the proposal to the next round, and schedules the flush that admits it.
+  void handle(propose& request, proposal_caller reply_to);
+
+  /// Admits the waiting proposals. Call it before each flush, and before any input that could overtake them.
+  void admit_round();
+
+  /// Releases the memory of the list.
+  void shrink() {
+    waiting_.shrink_to_fit();
+  }
+
   void handle(propose_batch& request, responder<propose_batch_result> reply_to);
   void handle(const commit_proposal& request, responder<propose_result> reply_to);
   void handle(const rollback_proposal& request, responder<propose_result> reply_to);
@@ -67,25 +80,38 @@ public:
   bool has_ticket_timer = false; ///< True while a `ticket_timer` is pending.
 
 private:
-  struct deferred_proposal {
+  struct waiting_proposal {
     propose request;
-    responder<propose_result> reply_to;
+    proposal_caller reply_to;
   };
 
+  /// The state of the partition when an admission began, and the proposals that it has accepted so far.
+  struct round {
+    time_point now;
+    std::optional<operation_result> refusal; ///< Why this replica takes no proposals.
+    disk_verdict disks;
+    bool has_fingerprints = false;
+    std::vector<proposed_entry> entries = {}; ///< Still without their tickets.
+    std::vector<pending_replies::proposer> callers = {};
+  };
+
+  [[nodiscard]] round begin_round(std::size_t size) const;
+
   /// `may_reject`: whether the proposal is subject to load shedding.
-  void admit(propose& request, responder<propose_result> reply_to, bool may_reject);
-  void defer(propose& request, responder<propose_result> reply_to);
-  void append(std::vector<proposed_entry> entries, pending_replies::caller reply_to, queue_cost cost);
+  void admit(round& into, propose& request, proposal_caller reply_to, bool may_reject);
+  void end_round(round& admitted);
+  void defer(propose& request, proposal_caller reply_to);
+  void append(std::vector<proposed_entry> entries, responder<propose_result> reply_to);
+  void append(std::vector<proposed_entry> entries, pending_replies::requester waiting);
   void decide(const commit_proposal& request, verdict decision, responder<propose_result> reply_to);
   void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
   [[nodiscard]] bool is_overdue(const ticket_table::undecided& open) const;
   [[nodiscard]] std::chrono::milliseconds time_left(std::uint64_t deadline) const;
   [[nodiscard]] std::chrono::milliseconds wait_for(const hlc_timestamp& not_before) const;
   [[nodiscard]] std::optional<failure> check_not_before(const hlc_timestamp& time) const;
-  [[nodiscard]] entry_origin origin_of(const propose& request) const;
   [[nodiscard]] hlc_timestamp issue_ticket() const;
-  [[nodiscard]] std::optional<propose_result> early_result(const propose& request, const entry_origin& origin,
-                                                           bool may_reject) const;
+  [[nodiscard]] std::optional<propose_result> early_result(const round& current, const propose& request,
+                                                           const entry_origin& origin, bool may_reject) const;
   [[nodiscard]] std::optional<propose_result> early_result(const commit_proposal& request, verdict decision) const;
   [[nodiscard]] propose_result duplicate_result(const hlc_timestamp& ticket, log_index index,
                                                 std::optional<entry_origin> result_of) const;
@@ -94,7 +120,7 @@ private:
   [[nodiscard]] std::optional<propose_result> validate_content(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> validate_payloads(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> check_undecided_limit() const;
-  [[nodiscard]] std::optional<propose_result> check_disk_space(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> check_disk_space(const disk_verdict& found, const propose& request) const;
   [[nodiscard]] propose_result rejection(status code, std::string reason) const;
   [[nodiscard]] disk_verdict evaluate_disks() const;
   void wake_if_disk_full();
@@ -108,7 +134,8 @@ private:
   node_counters& counters_;
   const disk_state& disk_;
   std::function<void(std::chrono::milliseconds)> set_timer_;
-  std::multimap<hlc_timestamp, deferred_proposal> deferred_; ///< By `not_before`.
+  std::vector<waiting_proposal> waiting_;                   ///< For the next round.
+  std::multimap<hlc_timestamp, waiting_proposal> deferred_; ///< By `not_before`.
   time_point recheck_at_{};       ///< When the last timer that `admit_deferred` has set fires.
   bool expiring_tickets_ = false; ///< True while a proposal rolls back expired tickets.
   bool raising_version_ = false;  ///< True while a proposal raises the version.

@@ -82,6 +82,9 @@ void checker::check_message(const raft_message& message, const append_request& r
 void checker::check_message(const raft_message& message, const append_reply& reply) {
   if (reply.rejected)
     return;
+  // One sync can hold the entries, and their replacement by a later leader.
+  if (durable_state(message.from, message.partition).current_term > message.term)
+    return;
   const auto& image = images_(message.from, message.partition);
   if (image.last() < reply.index)
     throw violation{"it acknowledges what is not durable"};

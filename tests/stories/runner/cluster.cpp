@@ -330,6 +330,8 @@ bool cluster::complete_one(member& m, work what) {
     m.disk.write(m.writes.front());
     check(checker_.wrote(m.disk));
     auto number = m.writes.front().number;
+    if (auto& acknowledgement = m.writes.front().acknowledgement)
+      send(m, *std::move(acknowledgement));
     m.writes.pop_front();
     m.core->step(write_durable_input{number});
   } else if (what == work::applies) {
@@ -467,8 +469,8 @@ void cluster::carry_out(raft_id node, member& m, raft_output output) {
   show_changes(node, m, &output);
   if (output.needs_write()) {
     say_detail(to_string(node) + " " + describe(output));
-    m.writes.push_back(
-      {output.write, output.state, output.install, output.truncate_from, std::move(output.append), output.commit});
+    m.writes.push_back({output.write, output.state, output.install, output.truncate_from, std::move(output.append),
+                        output.commit, std::move(output.acknowledgement)});
   } else if (output.state || output.truncate_from || !output.append.empty()) {
     check(to_string(node) + " has a write without a number");
   }

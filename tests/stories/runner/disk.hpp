@@ -16,6 +16,7 @@ struct pending_write {
   log_index truncate_from;
   std::vector<entry> entries;
   log_index commit;
+  std::optional<raft_message> acknowledgement = {}; ///< Leaves when the write is durable.
 };
 
 /// Content that survives a crash.

@@ -30,28 +30,28 @@ CAF_TEST_FIXTURE_SCOPE(append_batcher_tests, fixture)
 
 CAF_TEST(the first proposal does not wait) {
   now = time_point{1s};
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(!should_wait());
   CAF_CHECK(!entries.request_yield());
 }
 
 CAF_TEST(entries wait for the current write whatever their size) {
-  entries.on_proposal(5000);
+  entries.on_proposals(1, 5000);
   CAF_CHECK(should_wait(true));
 }
 
 CAF_TEST(entries wait for the responses to earlier entries) {
   round(0);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(should_wait(false, true));
   CAF_CHECK(!should_wait(false, false));
 }
 
 CAF_TEST(enough bytes do not wait for responses) {
   round(0);
-  entries.on_proposal(999);
+  entries.on_proposals(1, 999);
   CAF_CHECK(should_wait(false, true));
-  entries.on_proposal(1);
+  entries.on_proposals(1, 1);
   CAF_CHECK(!should_wait(false, true));
 }
 
@@ -60,7 +60,7 @@ CAF_TEST(enough proposals wait only for the current write) {
     round(200);
     for (std::size_t n = 0; n < append_batcher::proposals_max; ++n) {
       CAF_CHECK(should_wait(false, true));
-      entries.on_proposal(1);
+      entries.on_proposals(1, 1);
     }
     CAF_CHECK(!should_wait(false, true));
     CAF_CHECK(should_wait(true));
@@ -69,7 +69,7 @@ CAF_TEST(enough proposals wait only for the current write) {
 
 CAF_TEST(nothing waits longer than the time allowed after the last write) {
   round(3);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   now += append_batcher::linger_max - 1us;
   CAF_CHECK(should_wait(false, true));
   CAF_CHECK(should_wait(false, false));
@@ -80,15 +80,15 @@ CAF_TEST(nothing waits longer than the time allowed after the last write) {
 
 CAF_TEST(entries wait for one proposal per acknowledged caller) {
   round(2);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(should_wait());
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(!should_wait());
 }
 
 CAF_TEST(the next proposal of a single caller does not wait) {
   round(1);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(!should_wait());
   CAF_CHECK(!entries.request_yield());
 }
@@ -96,7 +96,7 @@ CAF_TEST(the next proposal of a single caller does not wait) {
 CAF_TEST(the wait for acknowledged callers ends after a few yields) {
   round(5);
   CAF_CHECK(!entries.request_yield()); // no entry waits yet
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   for (unsigned i = 0; i < append_batcher::yields_max; ++i) {
     CAF_CHECK(should_wait());
     CAF_CHECK(entries.request_yield());
@@ -109,10 +109,10 @@ CAF_TEST(the wait for acknowledged callers ends after a few yields) {
 
 CAF_TEST(a yield requested before the last write counts for the next wait) {
   round(5);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(entries.request_yield());
   round(5);
-  entries.on_proposal(10);
+  entries.on_proposals(1, 10);
   CAF_CHECK(!entries.request_yield());
   entries.on_yield_done();
   CAF_CHECK(should_wait());

@@ -93,7 +93,7 @@ private:
     std::shared_ptr<election_limiter> pace = std::make_shared<election_limiter>();
     std::deque<replica> replicas;
     std::deque<replica*> runs;
-    std::deque<std::pair<replica*, write_sequence>> writes;
+    std::deque<std::tuple<replica*, write_sequence, std::optional<raft_message>>> writes;
     time_point busy_until{};
   };
 
@@ -109,9 +109,18 @@ private:
         post(node, each, {});
   }
 
-  static void sync(host& node) {
-    for (auto left = 64; left > 0 && !node.writes.empty(); --left, node.writes.pop_front())
-      post(node, *node.writes.front().first, write_durable_input{node.writes.front().second});
+  void send(const raft_message& message) {
+    auto& peer = nodes_.at(message.to.value() - 1);
+    post(peer, peer.replicas.at(message.partition.value() - 1), message);
+  }
+
+  void sync(host& node) {
+    for (auto left = 64; left > 0 && !node.writes.empty(); --left, node.writes.pop_front()) {
+      const auto& [writer, sequence, acknowledgement] = node.writes.front();
+      if (acknowledgement)
+        send(*acknowledgement);
+      post(node, *writer, write_durable_input{sequence});
+    }
   }
 
   void work(host& node) {
@@ -154,12 +163,10 @@ private:
     auto out = self.core.take_output();
     if (out.needs_write()) {
       self.disk.on_write_started(out.write, disk_time(self));
-      node.writes.emplace_back(&self, out.write);
+      node.writes.emplace_back(&self, out.write, out.acknowledgement);
     }
-    for (const auto& message : out.messages) {
-      auto& peer = nodes_.at(message.to.value() - 1);
-      post(peer, peer.replicas.at(message.partition.value() - 1), message);
-    }
+    for (const auto& message : out.messages)
+      send(message);
     if (!out.apply.empty())
       self.core.step(applied_input{out.apply.back().index});
     auto orders = self.pace.update(election_stage_of(self.core), now_);

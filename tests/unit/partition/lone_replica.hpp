@@ -165,6 +165,8 @@ public:
 
   /// Makes a write durable at once.
   virtual void store(raft_output& out) {
+    if (out.acknowledgement)
+      sent.push_back(*out.acknowledgement);
     if (out.needs_write())
       replica.step(write_durable_input{out.write});
   }
@@ -173,6 +175,7 @@ public:
     machine.delivery.push(std::move(committed));
   }
 
+  virtual void before_flush() {}
   virtual void on_output(raft_output&) {}
   virtual void on_delivery() {}
   virtual void on_step(const entry&) {}
@@ -259,6 +262,7 @@ private:
 
   void flush() {
     ++flushes;
+    before_flush();
     replica.clear_flush_pending();
     replica.flush([this](raft_core& own) {
       auto out = own.take_output();

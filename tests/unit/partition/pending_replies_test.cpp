@@ -13,7 +13,8 @@ struct fixture : test::replying_replica {
 
   log_index propose_with_charge(const std::string& payload) {
     parts.proposals->try_acquire({1, 10});
-    return write(payload, callers.add(pending_replies::proposer{written.to()}, queue_cost{1, 10}));
+    callers.enter(replica.now());
+    return write(payload, callers.add({{written.to(), {1, 10}}}, replica.now()));
   }
 
   [[nodiscard]] bool is_charged() const {

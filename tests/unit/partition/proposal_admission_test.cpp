@@ -23,6 +23,10 @@ struct fixture : test::replying_replica {
     return result.value();
   }
 
+  void before_flush() override {
+    part.admit_round();
+  }
+
   proposal_admission part{replica, machine, callers, moves, parts, [](auto) {}};
 };
 

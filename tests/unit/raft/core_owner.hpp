@@ -73,6 +73,8 @@ struct owner {
       auto output = core.take_output();
       std::move(output.messages.begin(), output.messages.end(), std::back_inserter(messages));
       std::move(output.replies.begin(), output.replies.end(), std::back_inserter(replies));
+      if (output.acknowledgement)
+        messages.push_back(*output.acknowledgement);
       if (output.needs_write())
         core.step(write_durable_input{output.write});
       if (!output.apply.empty()) {

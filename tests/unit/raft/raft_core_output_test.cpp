@@ -327,3 +327,38 @@ CAF_TEST(a follower commits a skipped entry only together with the decision) {
   CAF_CHECK_EQUAL(told(log_index{3}), log_index{1});
   CAF_CHECK_EQUAL(told(log_index{4}), log_index{4});
 }
+
+CAF_TEST(a write carries its acknowledgement once the term is durable) {
+  owner x{options_for({1, 2, 3})};
+  auto append = [&](std::uint64_t index) {
+    entry next{log_index{index}, raft_term{1}, {}, entry_kind::command, {}, {}};
+    x.receive(2, 1, append_request{{log_index{index - 1}, raft_term{index > 1 ? 1U : 0U}}, {}, {next}});
+    return x.core.take_output();
+  };
+  auto with_term = append(1);
+  CAF_CHECK(!with_term.acknowledgement);
+  x.core.step(write_durable_input{with_term.write});
+  CAF_CHECK_EQUAL(x.core.take_output().messages.size(), 1U);
+  auto plain = append(2);
+  CAF_REQUIRE(plain.acknowledgement && plain.messages.empty());
+  CAF_CHECK_EQUAL(std::get<append_reply>(plain.acknowledgement->body).index.value(), 2U);
+  x.core.step(write_durable_input{plain.write});
+  CAF_CHECK(!x.core.has_output());
+}
+
+CAF_TEST(each proposal of a round is appended or rejected by itself) {
+  auto options = options_for({1, 2, 3});
+  options.proposal_queue_entries_max = 3;
+  owner x{options};
+  x.lead();
+  auto round = proposal(10, {"a", "b", "c", "d", "e"});
+  round.entries[2].begins_proposal = round.entries[4].begins_proposal = true; // "c" and "d" do not fit together
+  x.core.step(std::move(round));
+  x.carry_out();
+  x.receive(2, x.core.current_term().value(), append_reply{false, x.core.log().last(), {}, {}});
+  x.carry_out();
+  CAF_REQUIRE_EQUAL(x.replies.size(), 3U);
+  CAF_CHECK(x.replies[0].id == proposal_id{11} && x.replies[0].code == status::proposal_queue_full);
+  CAF_CHECK(x.replies[1].id == proposal_id{10} && x.replies[1].index == log_index{3});
+  CAF_CHECK(x.replies[2].id == proposal_id{12} && x.replies[2].index == log_index{4});
+}

@@ -29,12 +29,22 @@ public:
         received->push_back({x.partition.value(), x.sequence.value(), x.failure});
       }};
     });
+    link_ = system().spawn([sent = acknowledged]() -> peer_link::behavior_type {
+      auto on_send = [sent](const link_send& batch) {
+        auto& line = sent->emplace_back();
+        for (const auto& each : batch.messages)
+          line += (line.empty() ? "" : " ") + to_string(each.partition) + ":"
+                  + to_string(std::get<append_reply>(each.body).index);
+      };
+      return {on_send, [](const link_retarget&) {}, [](get_link_status) { return link_status{}; }};
+    });
     options.detached_wal_actors = false;
     options.counters = std::make_shared<wal_writer_counters>();
   }
 
   ~writer_fixture() {
     caf::anon_send_exit(client_, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(link_, caf::exit_reason::user_shutdown);
     if (writer_)
       caf::anon_send_exit(writer_, caf::exit_reason::user_shutdown);
     run();
@@ -123,6 +133,9 @@ public:
 
   wal_writer_options options;
 
+  /// Each message that the link has received, as "partition:index …".
+  std::shared_ptr<std::vector<std::string>> acknowledged = std::make_shared<std::vector<std::string>>();
+
 private:
   void send_write(std::uint64_t partition, std::uint64_t sequence, entry x) {
     if (!writer_)
@@ -132,6 +145,9 @@ private:
     message.work.entries.push_back(std::move(x));
     message.sequence = write_sequence{sequence};
     message.client = client_;
+    append_reply reply{false, log_index{sequence}, {}, {}};
+    message.acknowledgement =
+      routed_message{link_, {partition_id{partition}, raft_id{1}, raft_id{2}, raft_term{1}, reply}};
     if (sequence % 2 == 0)
       caf::anon_send(writer_, std::move(message));
     else // as the collector sends it
@@ -140,6 +156,7 @@ private:
 
   std::shared_ptr<responses> received_;
   wal_write_client client_;
+  peer_link link_;
   wal_writer writer_;
   std::map<std::uint64_t, std::uint64_t> last_;
 };
@@ -169,6 +186,29 @@ CAF_TEST(the state is written and the log compacted after all earlier writes) {
   CAF_REQUIRE(found->kept.has_value());
   CAF_CHECK_EQUAL(found->kept->index.value(), 4u);
   CAF_CHECK_EQUAL(found->last.value(), 6u);
+}
+
+CAF_TEST(the acknowledgements of a group leave in one message after a successful write) {
+  start();
+  std::optional<failure> fault = failure{status::disk_full, "no space"};
+  log().before_write = [&](const group&) { return fault; };
+  send(1);
+  send(2);
+  send(1);
+  run();
+  CAF_CHECK(acknowledged->empty());
+  fault.reset();
+  pass(std::chrono::seconds{1});
+  CAF_CHECK(*acknowledged == strings{"1:2 2:1"});
+  fault = disk_fault();
+  send(1);
+  run();
+  fault.reset();
+  send(1); // the partition has failed
+  send_bad(3);
+  send(2);
+  run();
+  CAF_CHECK(*acknowledged == (strings{"1:2 2:1", "2:2"}));
 }
 
 CAF_TEST(a partition is dropped after all earlier writes) {

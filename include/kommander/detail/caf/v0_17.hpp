@@ -124,6 +124,29 @@ bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) 
   return !in(values...);
 }
 
+// CAF allocates a message, and then a mailbox element for it. These two allocate both at once, as `send` does.
+
+/// Does what `self.delegate` does.
+template <class Handle, class Request>
+void pass_on(caf::scheduled_actor& self, const Handle& receiver, Request request) {
+  auto& current = *self.current_mailbox_element();
+  if (!receiver || current.mid.is_answered() || !current.stages.empty())
+    return void(self.delegate(receiver, std::move(request)));
+  caf::actor_cast<caf::abstract_actor*>(receiver)->enqueue(
+    caf::make_mailbox_element(current.sender, current.mid, {}, std::move(request)), self.context());
+  current.mid.mark_as_answered();
+}
+
+/// Does what `promise.deliver` does. `self` has made the promise.
+template <class Response>
+void deliver(caf::scheduled_actor& self, caf::typed_response_promise<Response>&& promise, Response response) {
+  caf::response_promise& open = promise;
+  if (!open.source() || !open.id().is_request() || !open.stages().empty())
+    return open.deliver(std::move(response));
+  open.source()->enqueue(caf::make_mailbox_element(self.ctrl(), open.id().response_id(), {}, std::move(response)),
+                         self.context());
+}
+
 } // namespace kommander::cafx
 
 namespace kommander {

@@ -141,6 +141,16 @@ bool add_local_type() {
 template <class T>
 inline const bool is_local_type = false;
 
+template <class Handle, class Request>
+void pass_on(caf::scheduled_actor& self, const Handle& receiver, Request request) {
+  self.make_response_promise().delegate(receiver, std::move(request));
+}
+
+template <class Response>
+void deliver(caf::scheduled_actor&, caf::typed_response_promise<Response>&& promise, Response response) {
+  promise.deliver(std::move(response));
+}
+
 } // namespace kommander::cafx
 
 namespace kommander {

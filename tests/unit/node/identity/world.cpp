@@ -351,7 +351,7 @@ void world::run_core(std::size_t which) {
 void world::carry_out(std::size_t which, raft_output out) {
   auto& self = *processes[which];
   auto& core = *self.core;
-  for (auto& message : out.messages)
+  auto send = [&](raft_message& message) {
     if (auto found = self.links.find(without_disk(message.to)); found != self.links.end())
       later([this, which, peer = found->second, message = std::move(message)] {
         auto& to = *processes[peer];
@@ -359,10 +359,14 @@ void world::carry_out(std::size_t which, raft_output out) {
             && to.identity->accepts_messages_from(message.from))
           to.core->step(message);
       });
+  };
+  std::ranges::for_each(out.messages, send);
   if (out.needs_write()) {
     partition_write change{{}, out.state, out.truncate_from, out.append, out.commit};
     if (!self.log->write({&change, 1}))
       return core.step(storage_failed_input{"the disk is gone"});
+    if (out.acknowledgement)
+      send(*out.acknowledgement);
     core.step(write_durable_input{out.write});
   }
   for (const auto& wanted : out.reads) {
