@@ -94,7 +94,7 @@ CAF_TEST(the work for each entry stays within its limits) {
   CAF_CHECK(busy.messages < 3.7 && busy.allocations < 17 && busy.clock_readings < 0.25);
   auto wide = work_per_entry(64, 256);
   CAF_CHECK(wide.messages < 11 && wide.allocations < 52 && wide.clock_readings < 1.8);
-  CAF_CHECK_LESS(work_per_entry(1, 256, /*at=*/2).messages, 7.0);
+  CAF_CHECK_LESS(work_per_entry(1, 256, /*at=*/2).messages, 6.0);
 }
 
 CAF_TEST(no single disk delays a commit) {
