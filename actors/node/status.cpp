@@ -216,7 +216,7 @@ void status_collector::collect_status(const std::set<partition_id>& ids, status_
     });
   for (auto id : ids)
     if (auto found = sources_.running.find(id); found == sources_.running.end())
-      add(missing_replica_status(id, sources_.locator.why_unavailable(id).reason));
+      add(missing_replica_status(id, why_missing(id)));
     else
       node_.actor->request(found->second.actor, caf::infinite, get_partition_status{id})
         .then(
@@ -328,12 +328,18 @@ partition_status status_collector::missing_replica_status(partition_id id, const
   return response;
 }
 
+/// Unlike the result of a request, a status quotes an exception.
+std::string status_collector::why_missing(partition_id id) const {
+  const auto& reason = sources_.leaders.failure(id);
+  return reason.empty() ? sources_.locator.why_unavailable(id).reason : reason;
+}
+
 caf::result<partition_status> status_collector::on_get_partition_status(const get_partition_status& query) {
   auto found = sources_.running.find(query.partition);
   if (found != sources_.running.end())
     return node_.actor->delegate(found->second.actor, query);
   auto error = sources_.locator.why_unavailable(query.partition);
-  auto response = missing_replica_status(query.partition, error.reason);
+  auto response = missing_replica_status(query.partition, why_missing(query.partition));
   response.code = sources_.leaders.failure(query.partition).empty() ? error.code : status::success;
   return response;
 }

@@ -47,6 +47,7 @@ private:
   void collect_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& ids, status_handler next);
   void add_application_report(node_status found, status_handler next);
+  [[nodiscard]] std::string why_missing(partition_id id) const;
   node_status local_status();
   partition_status missing_replica_status(partition_id id, const std::string& reason) const;
 
