@@ -7,6 +7,7 @@
 
 #include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 

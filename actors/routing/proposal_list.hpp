@@ -6,6 +6,7 @@
 
 #include <cstddef>
 
+#include "kommander/entry.hpp"
 #include "kommander/proposals.hpp"
 
 namespace kommander::proposal_list {

@@ -178,9 +178,9 @@ CAF_TEST(a list loses none of the largest responses) {
   testing::cluster x{spawn_verbose};
   x.start_all();
   auto follower = x.node(x.leader_of(first) % 3 + 1);
-  std::vector<testing::pending_ptr<propose_result>> open;
-  for (auto i = 0; i < 100; ++i)
-    open.push_back(x.ask<propose_result>(follower, propose{first, "t", "a"}));
+  std::vector<testing::pending_ptr<propose_result>> open(100);
+  for (std::size_t i = 0; i < open.size(); ++i)
+    open[i] = x.ask<propose_result>(follower, propose{first, "t", "a"});
   for (const auto& each : open)
     CAF_REQUIRE_EQUAL(x.await(each).response.size(), result_bytes_max);
 }
@@ -193,11 +193,11 @@ CAF_TEST(each proposal of a list keeps its own timeout and is applied once after
     auto leader = x.leader_of(first);
     auto follower = leader % 3 + 1;
     x.lose<node_response>();
-    std::vector<testing::pending_ptr<propose_result>> open;
-    for (auto i = 0; i < 100; ++i)
-      open.push_back(x.ask<propose_result>(
+    std::vector<testing::pending_ptr<propose_result>> open(100);
+    for (std::size_t i = 0; i < open.size(); ++i)
+      open[i] = x.ask<propose_result>(
         x.node(follower),
-        propose{.partition = first, .type = "t", .payloads = std::to_string(i), .timeout = i % 10 == 5 ? 100ms : 30s}));
+        propose{.partition = first, .type = "t", .payloads = std::to_string(i), .timeout = i % 10 == 5 ? 100ms : 30s});
     for (std::uint64_t step = 0; step < 12 * seed; ++step)
       x.scheduler.step();
     x.crash(leader);
@@ -236,9 +236,9 @@ CAF_TEST(a node that stops responds to each waiting proposal) {
     testing::cluster x{spawn_echo, {.seed = seed}};
     x.start_all();
     auto leader = x.leader_of(first);
-    std::vector<testing::pending_ptr<propose_result>> open;
-    for (auto i = 0; i < 50; ++i)
-      open.push_back(x.ask<propose_result>(x.node(leader), propose{first, "t", "a"}));
+    std::vector<testing::pending_ptr<propose_result>> open(50);
+    for (std::size_t i = 0; i < open.size(); ++i)
+      open[i] = x.ask<propose_result>(x.node(leader), propose{first, "t", "a"});
     for (std::uint64_t step = 0; step < 5 * seed; ++step)
       x.scheduler.step();
     x.stop(leader);
