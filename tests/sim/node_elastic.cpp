@@ -50,6 +50,7 @@ bool sim_node::is_writing(partition_id partition) const {
 
 void sim_node::drop_log(partition_id partition) {
   context_.roster_facts_->lets_go(id_, partition);
+  context_.facts.drops_log(id_, partition);
   disk_.drop(partition);
 }
 

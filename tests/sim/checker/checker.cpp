@@ -139,6 +139,10 @@ void checker::lets_go(raft_id node, partition_id partition) {
                                                                       reached(node, partition)};
 }
 
+void checker::drops_log(raft_id node, partition_id partition) {
+  lost_logs_[partition.value() * (plan_.nodes + 1) + node.value()].last = reached(node, partition);
+}
+
 hard_state checker::durable_state(raft_id node, partition_id partition) const {
   const auto& now = images_(node, partition).state;
   const auto& before = lost_log_of(node, partition).promised;

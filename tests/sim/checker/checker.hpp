@@ -66,6 +66,9 @@ public:
   /// The replica has stopped, and its log will be dropped, because the partition has moved to other nodes.
   void lets_go(raft_id node, partition_id partition);
 
+  /// The log is dropped now. Since `lets_go`, the writer may have stored and acknowledged further entries.
+  void drops_log(raft_id node, partition_id partition);
+
   /// Called with each configuration of a leader, its place and the previous one.
   using configuration_watch =
     std::function<void(partition_id, const group_configuration& before, const group_configuration& made)>;
