@@ -6,7 +6,7 @@
 ///    that overlap;
 ///  - the next proposals of callers that just got a response, because most callers propose again at once. This wait
 ///    lasts a few passes through the node's mailbox, which cost an idle node almost nothing.
-/// The last two waits end at `bytes_max` or `proposals_max`, or when the linger time expires (round_pacer.hpp).
+/// The last two waits end at `bytes_max`, `round_bytes` or `proposals_max`, or when the linger time expires (round_pacer.hpp).
 #pragma once
 
 #include <algorithm>
@@ -21,13 +21,15 @@ public:
   /// Upper bound on how long entries wait after the previous write.
   static constexpr time_span linger_max = std::chrono::milliseconds{10};
 
-  /// A batch this large is worth its own round. The leader then prepares the next round while the followers write.
-  static constexpr std::size_t proposals_max = 64;
+  /// A batch this large is worth its own round: the leader prepares the next one while the followers write. Below it, the
+  /// fixed cost of a round, which is its syncs and messages, outweighs the overlap.
+  static constexpr std::size_t proposals_max = 1024;
+  static constexpr std::size_t round_bytes = std::size_t{128} << 10;
 
   /// How often a batch may yield to the node's mailbox while it waits for callers to propose again.
   static constexpr unsigned yields_max = 4;
 
-  explicit append_batcher(std::size_t bytes_max) noexcept : bytes_max_{bytes_max} {}
+  explicit append_batcher(std::size_t bytes_max) noexcept : bytes_max_{std::min(bytes_max, round_bytes)} {}
 
   void on_proposals(std::size_t count, std::size_t bytes) noexcept {
     batch_bytes_ += bytes;

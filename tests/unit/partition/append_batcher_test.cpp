@@ -55,9 +55,19 @@ CAF_TEST(enough bytes do not wait for responses) {
   CAF_CHECK(!should_wait(false, true));
 }
 
+CAF_TEST(a full round does not wait for responses even if a message could hold more) {
+  entries = append_batcher{2 * append_batcher::round_bytes};
+  round(0);
+  entries.on_proposals(1, append_batcher::round_bytes - 1);
+  CAF_CHECK(should_wait(false, true));
+  entries.on_proposals(1, 1);
+  CAF_CHECK(!should_wait(false, true));
+}
+
 CAF_TEST(enough proposals wait only for the current write) {
+  entries = append_batcher{1'000'000};
   for (auto i = 0; i < 2; ++i) { // each write begins a new count
-    round(200);
+    round(2 * append_batcher::proposals_max);
     for (std::size_t n = 0; n < append_batcher::proposals_max; ++n) {
       CAF_CHECK(should_wait(false, true));
       entries.on_proposals(1, 1);
