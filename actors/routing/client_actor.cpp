@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -13,6 +15,7 @@
 #include "actors/common/times.hpp"
 #include "actors/routing/client_core.hpp"
 #include "actors/routing/connector_actor.hpp"
+#include "actors/routing/proposal_list.hpp"
 #include "kommander/call.hpp"
 #include "kommander/config.hpp"
 #include "kommander/detail/overload_counter.hpp"
@@ -36,7 +39,11 @@ struct client_reconnect {
 /// Timer message: look for new members.
 struct roster_tick {};
 
-using client_base = cafx::extended<client_actor, void(client_tick), void(client_reconnect), void(roster_tick)>;
+/// Queues behind the waiting writes, which then share their lists.
+struct client_flush {};
+
+using client_base =
+  cafx::extended<client_actor, void(client_tick), void(client_reconnect), void(roster_tick), void(client_flush)>;
 using roster_timer = cafx::typed<void(roster_tick)>;
 
 } // namespace
@@ -46,6 +53,7 @@ using roster_timer = cafx::typed<void(roster_tick)>;
 KOMMANDER_LOCAL_MESSAGE(20'270, kommander::client_tick)
 KOMMANDER_LOCAL_MESSAGE(20'271, kommander::client_reconnect)
 KOMMANDER_LOCAL_MESSAGE(20'274, kommander::roster_tick)
+KOMMANDER_LOCAL_MESSAGE(20'279, kommander::client_flush)
 
 namespace kommander {
 
@@ -58,6 +66,9 @@ constexpr milliseconds tick_interval{5}, slow_tick_interval{100};
 
 /// Fixed overhead of a request, in bytes.
 constexpr std::size_t request_overhead_bytes = 128;
+
+/// A port may have a lower `request_bytes_max` than the client knows, so a list is never a large request.
+constexpr std::size_t list_bytes_max = std::size_t{8} << 10;
 
 /// Minimum reconnect delay after a node rejected the credential. Nodes reload their credentials file that often.
 constexpr milliseconds unauthorized_delay{1000};
@@ -105,6 +116,12 @@ Result failed_call(status code, std::string reason, milliseconds retry_after = {
   inner_result(rejection).retry_after = retry_after;
   return rejection;
 }
+
+/// An attempt of a write that waits for its list, or is part of one.
+struct listed_write {
+  client_send attempt;
+  propose message;
+};
 
 struct open_feed_read {
   read_applied request;
@@ -211,6 +228,7 @@ public:
       },
       [this](const client_reconnect& x) { connect_to(x.node); },
       [this](const roster_tick&) { poll_roster(); },
+      [this](const client_flush&) { send_lists(); },
     };
   }
 
@@ -548,7 +566,8 @@ private:
     if (auto write = writes_.find(attempt.request); write != writes_.end()) {
       propose message{attempt.partition, write->second.request.type, write->second.request.payloads};
       message.not_before = write->second.request.not_before;
-      send_to_node(attempt, in_session(std::move(message), attempt.session, nodes_.at(attempt.node)), writes_);
+      message.key = write->second.request.key;
+      add_to_list({attempt, in_session(std::move(message), attempt.session, nodes_.at(attempt.node))});
     } else if (auto read = reads_.find(attempt.request); read != reads_.end()) {
       send_to_node(attempt, read_barrier{attempt.partition, read->second.request.policy}, reads_);
     } else if (auto query_call = queries_.find(attempt.request); query_call != queries_.end()) {
@@ -574,27 +593,109 @@ private:
     request(nodes_.at(attempt.node).handle, caf::infinite, std::move(message))
       .then(
         [=, this, &pending](decltype(Open::last)& response) {
-          attempt_result result{response.code, response.leader.id, response.reason, 0, response.retry_after};
-          if constexpr (std::is_same_v<Message, propose>)
-            result.first_sequence = response.first_sequence;
-          if constexpr (!std::is_same_v<Message, read_barrier>)
-            result.response_bytes = response.response.size();
-          if (auto found = pending.find(attempt.request); found != pending.end())
-            found->second.last = std::move(response);
-          on_response(attempt, result);
+          core_.tick(now());
+          on_response(attempt, std::move(response), pending);
+          process_outputs();
         },
         [=, this](const caf::error& error) {
-          on_response(attempt, {status::replication_failed,
-                                {},
-                                name_of(attempt.node) + " did not respond: " + cafx::describe(system(), error)});
+          core_.tick(now());
+          on_error(attempt, error);
+          process_outputs();
         });
   }
 
-  void on_response(const client_send& attempt, const attempt_result& result) {
-    core_.tick(now());
+  template <class Response, class Open>
+  void on_response(const client_send& attempt, Response response, std::map<request_number, Open>& pending) {
+    attempt_result result{response.code, response.leader.id, response.reason, 0, response.retry_after};
+    if constexpr (std::is_same_v<Response, propose_result>)
+      result.first_sequence = response.first_sequence;
+    if constexpr (!std::is_same_v<Response, read_result>)
+      result.response_bytes = response.response.size();
+    if (auto found = pending.find(attempt.request); found != pending.end())
+      found->second.last = std::move(response);
     core_.on_response(attempt.request, attempt.attempt, result);
+  }
+
+  void on_error(const client_send& attempt, const caf::error& error) {
+    core_.on_response(
+      attempt.request, attempt.attempt,
+      {status::replication_failed, {}, name_of(attempt.node) + " did not respond: " + cafx::describe(system(), error)});
+  }
+
+  // -- lists of writes ----------------------------------------------------------------------------------------------
+
+  void add_to_list(listed_write next) {
+    unsent_.push_back(std::move(next));
+    if (unsent_.size() >= proposal_list::unsent_max || (writes_.size() == 1 && cafx::mailbox_is_empty(this)))
+      send_lists();
+    else if (unsent_.size() == 1)
+      send(this, client_flush{});
+  }
+
+  /// False if the write has completed, or if the core has abandoned the attempt together with its node.
+  [[nodiscard]] bool can_send(const listed_write& next) const {
+    auto node = nodes_.find(next.attempt.node);
+    return writes_.contains(next.attempt.request) && node != nodes_.end() && node->second.handle;
+  }
+
+  /// A forwarding node retries a batch only as a whole, and makes its own lists.
+  [[nodiscard]] bool extends(std::span<const listed_write> list) const {
+    const auto& next = list.back();
+    const auto& last = list[list.size() - 2];
+    auto is_listable = [](const listed_write& each) {
+      return !each.attempt.forwards && proposal_list::takes(each.message);
+    };
+    if (!is_listable(next) || !is_listable(last) || next.attempt.node != last.attempt.node)
+      return false;
+    std::size_t size = 0;
+    for (const auto& each : list)
+      size += request_overhead_bytes + each.message.type.size() + each.message.payloads.front().size();
+    return size <= std::min(list_bytes_max, config_.request_bytes_max)
+           && proposal_list::follows(next.message, last.message);
+  }
+
+  void send_lists() {
+    std::erase_if(unsent_, [this](const listed_write& each) { return !can_send(each); });
+    proposal_list::for_each(
+      unsent_, [this](auto list) { return extends(list); },
+      [this](auto list) {
+        list.size() == 1 ? send_to_node(list.front().attempt, std::move(list.front().message), writes_)
+                         : send_list(list);
+      });
+  }
+
+  void send_list(std::span<listed_write> members) {
+    auto list = proposal_list::pack(members | std::views::transform(&listed_write::message));
+    list.forward = false;
+    for (const auto& each : members)
+      writes_.at(each.attempt.request).was_sent = true;
+    const auto& node = nodes_.at(members.front().attempt.node).handle;
+    auto sent = std::make_shared<std::vector<listed_write>>(std::from_range, members | std::views::as_rvalue);
+    request(node, caf::infinite, std::move(list))
+      .then(
+        [this, sent](propose_batch_result& response) {
+          if (response.results.size() != sent->size())
+            return on_list_failed(*sent, caf::sec::unexpected_response);
+          core_.tick(now());
+          for (auto&& [member, result] : std::views::zip(*sent, response.results))
+            on_response(member.attempt, std::move(result), writes_);
+          process_outputs();
+        },
+        [this, sent](const caf::error& error) { on_list_failed(*sent, error); });
+  }
+
+  /// A port refuses a whole list for one member, for example one with a forbidden key. Then each gets its own verdict.
+  void on_list_failed(std::vector<listed_write>& members, const caf::error& error) {
+    core_.tick(now());
+    for (auto& each : members)
+      if (outcome(error) == proposal_outcome::not_applied && can_send(each))
+        send_to_node(each.attempt, std::move(each.message), writes_);
+      else
+        on_error(each.attempt, error);
     process_outputs();
   }
+
+  // -- checks and the map -------------------------------------------------------------------------------------------
 
   void send_check(const liveness_check& check) {
     auto on_done = [=, this](const leader_result& result) {
@@ -709,6 +810,7 @@ private:
   client_calls<client_read, client_read_result> reads_;
   client_calls<client_query, client_query_result> queries_;
   client_calls<worker_request, worker_result> worker_calls_;
+  std::vector<listed_write> unsent_;     ///< For the next lists.
   roster_timer timer_;                   ///< Null while no node is connected.
   roster_version roster_version_;        ///< Highest version seen.
   raft_id last_polled_node_;             ///< Node polled last.

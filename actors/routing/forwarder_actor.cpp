@@ -29,9 +29,6 @@ using std::chrono::milliseconds;
 /// Delay between attempts. Also the resolution of timeouts.
 constexpr milliseconds attempt_delay{20};
 
-/// So many proposals are sent at once, because a flood would otherwise keep `forwarder_flush` from its turn.
-constexpr std::size_t unsent_max = 256;
-
 /// How long to keep waiting for a former leader's worker.
 constexpr milliseconds former_worker_grace{1000};
 
@@ -356,7 +353,7 @@ private:
 
   void add_to_list(const listed_attempt& next) {
     unsent_.push_back(next);
-    if (unsent_.size() >= unsent_max || (pending_requests_.size() == 1 && cafx::mailbox_is_empty(this)))
+    if (unsent_.size() >= proposal_list::unsent_max || (pending_requests_.size() == 1 && cafx::mailbox_is_empty(this)))
       send_lists();
     else if (unsent_.size() == 1)
       send(this, forwarder_flush{});
@@ -367,24 +364,17 @@ private:
       auto found = pending_requests_.find(each.id);
       return found == pending_requests_.end() || found->second.tracker.attempts() != each.attempt.number;
     });
-    auto partition_of = [](const listed_attempt& each) { return each.attempt.partition; };
-    if (!std::ranges::is_sorted(unsent_, {}, partition_of))
-      std::ranges::stable_sort(unsent_, {}, partition_of);
-    for (std::span rest{unsent_}; !rest.empty();) {
-      std::size_t size = 1;
-      while (size < std::min(rest.size(), proposal_list::size_max)
-             && proposal_list::follows(proposal_of(rest[size]), proposal_of(rest[size - 1])))
-        ++size;
-      size == 1 ? send_alone(rest.front()) : send_list(rest.first(size));
-      rest = rest.subspan(size);
-    }
-    unsent_.clear();
+    proposal_list::for_each(
+      unsent_,
+      [this](auto list) {
+        return proposal_list::follows(proposal_of(list.back()), proposal_of(list[list.size() - 2]));
+      },
+      [this](auto list) { list.size() == 1 ? send_alone(list.front()) : send_list(list); });
   }
 
   void send_list(std::span<const listed_attempt> members) {
-    auto list = proposal_list::begin(proposal_of(members.front()), members.size());
-    for (const auto& each : members)
-      proposal_list::add(list, proposal_of(each));
+    auto list = proposal_list::pack(
+      members | std::views::transform([this](const auto& each) -> const propose& { return proposal_of(each); }));
     ask_leader(std::move(list), [this, sent = std::vector(std::from_range, members)](forwarded_reply& reply) {
       auto* batch = reply.response ? std::get_if<propose_batch_result>(&*reply.response) : nullptr;
       if (reply.response && (batch == nullptr || batch->results.size() != sent.size())) {

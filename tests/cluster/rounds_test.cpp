@@ -5,6 +5,7 @@
 #include <array>
 #include <map>
 
+#include "kommander/client.hpp"
 #include "tests/support/allocation.hpp"
 #include "tests/support/cluster/stalling_disks.hpp"
 #include "tests/support/seeds.hpp"
@@ -95,6 +96,24 @@ CAF_TEST(the work for each entry stays within its limits) {
   auto wide = work_per_entry(64, 256);
   CAF_CHECK(wide.messages < 11 && wide.allocations < 52 && wide.clock_readings < 1.8);
   CAF_CHECK_LESS(work_per_entry(1, 256, /*at=*/2).messages, 6.0);
+}
+
+CAF_TEST(a client sends its writes as lists and each gets its own result) {
+  testing::cluster x{spawn_echo};
+  x.start_all();
+  auto leader = x.leader_of(first);
+  auto client = spawn_client(*x.system, {.nodes = {{.id = raft_id{leader}, .local = x.node(leader)}}}).value();
+  CAF_REQUIRE(x.await(x.ask<client_write_result>(client, client_write{"key", "t", "-"})).result.code
+              == status::success);
+  std::vector<testing::pending_ptr<client_write_result>> open(64);
+  auto payload_of = [](std::size_t i) { return std::to_string(i); };
+  auto before = x.scheduler.steps();
+  for (std::size_t i = 0; i < open.size(); ++i)
+    open[i] = x.ask<client_write_result>(client, client_write{payload_of(i), "t", payload_of(i)});
+  for (std::size_t i = 0; i < open.size(); ++i)
+    CAF_REQUIRE(x.await(open[i]).result.response.view() == payload_of(i));
+  CAF_CHECK_LESS(x.scheduler.steps() - before, 7 * open.size());
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
 }
 
 CAF_TEST(no single disk delays a commit) {

@@ -3,8 +3,10 @@
 
 #include "kommander/kommander.hpp"
 #include "net/middleman/system_module.hpp"
+#include "tests/support/credentials.hpp"
 #include "tests/support/map_machine.hpp"
 #include "tests/support/skip.hpp"
+#include "tests/support/temporary_directory.hpp"
 #include "tests/support/this_process.hpp"
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
@@ -72,6 +74,23 @@ void request_mebibytes(basp_client& client, std::uint64_t count) {
   for (std::uint64_t id = 1; id <= count; ++id)
     all += client.writer().packet(basp_type::direct_message, content, basp_writer::normal | id, 5, client.published());
   CAF_REQUIRE(client.accepted() && client.socket().send(all));
+}
+
+/// Sends all writes at once, so that the client packs them into lists.
+std::vector<client_write_result> write_together(caf::actor_system& system, const client_config& config,
+                                                const std::vector<std::string>& payloads) {
+  auto client = spawn_client(system, config).value();
+  std::vector<client_write_result> results(payloads.size());
+  auto writer = system.spawn([&](caf::event_based_actor* self) {
+    for (std::size_t i = 0; i < payloads.size(); ++i)
+      self->request(client, caf::infinite, client_write{"key " + std::to_string(i), "t", payloads[i], timeout})
+        .then([&results, i](const client_write_result& result) { results[i] = result; });
+  });
+  caf::scoped_actor {
+    system
+    } -> wait_for(writer);
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+  return results;
 }
 
 } // namespace
@@ -325,4 +344,37 @@ CAF_TEST(the client rejects a request that would close its connection) {
   CAF_CHECK(!rejected && rejected.error().message.ends_with("request_bytes_max is 10000: divide it"));
   CAF_CHECK(write(9000).ok());
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+}
+
+CAF_TEST(a list of small writes is no large request) {
+  limited_node server{{.request_bytes_max = 10'000}};
+  client_process process;
+  std::vector payloads(200, std::string(3000, 'x'));
+  for (const auto& each : write_together(process.system, {.nodes = {{.address = server.where}}}, payloads))
+    CAF_REQUIRE(each.result.code == status::success && each.attempts == 1);
+}
+
+CAF_TEST(a forbidden write fails alone and the others of its list succeed) {
+  limited_node server{{}};
+  temporary_directory disk{true};
+  client_security rules{.confine = key_confinement{[](const caller& sender, const confined_request& asked) {
+                          return sender.may_use(asked.payload.view())
+                                   ? failure_or<bytes>{asked.payload}
+                                   : failure_or<bytes>{failure{status::unauthorized, "not your key"}};
+                        }}};
+  rules.security.credentials_file =
+    write_credentials(disk / "credentials", credential_line("shop", "write", token_of("shop"), "prefix=shop/"));
+  client_config config{
+    .nodes = {{.address = publish_client_port(server.system, server.node, {"127.0.0.1", 0}, {}, rules).value()}}};
+  config.security.token = token_of("shop");
+  std::vector<std::string> payloads(200);
+  for (std::size_t i = 0; i < payloads.size(); ++i)
+    payloads[i] = (i % 23 == 7 ? "bank/" : "shop/") + std::to_string(i);
+  client_process process;
+  auto results = write_together(process.system, config, payloads);
+  for (std::size_t i = 0; i < payloads.size(); ++i) {
+    const auto& result = results[i].result;
+    CAF_REQUIRE_EQUAL(result.code, i % 23 == 7 ? status::unauthorized : status::success);
+    CAF_REQUIRE(result.code != status::success || result.response.view() == payloads[i]);
+  }
 }
