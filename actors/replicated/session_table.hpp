@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <flat_map>
 #include <map>
 #include <set>
 #include <utility>
@@ -164,7 +165,7 @@ private:
     std::uint64_t last_active = 0;   ///< The `offset_steady_micros` of the last request.
     std::uint64_t evicted_up_to = 0; ///< Results up to this sequence were dropped.
     std::uint64_t last = 0;          ///< Highest applied sequence.
-    std::map<std::uint64_t, result> results;
+    std::flat_map<std::uint64_t, result> results;
 
     [[nodiscard]] bool is_time_based() const noexcept {
       return last >= time_based_sequence_min;

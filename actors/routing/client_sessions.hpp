@@ -13,9 +13,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <flat_set>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -74,8 +74,8 @@ private:
   struct session {
     partition_id partition;
     std::uint64_t last = 0;
-    std::set<std::uint64_t> pending; ///< Sequence numbers awaiting a response.
-    bool is_retired = false;         ///< True if it gets no new writes.
+    std::flat_set<std::uint64_t> pending; ///< Sequence numbers awaiting a response.
+    bool is_retired = false;              ///< True if it gets no new writes.
   };
 
   [[nodiscard]] client_id first_available_session(const std::vector<client_id>& ids) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -65,13 +66,15 @@ struct pending_request {
   time_point sent_at{};                        ///< Time of the last attempt.
   std::optional<session_number> own_session{}; ///< Unset: the proposal has no session, or uses the caller's.
   std::optional<time_point> retry_at{};        ///< Time of the next attempt.
-  forwarded_reply last{status::node_is_not_leader, {}, "the partition has no known leader", {}};
+  std::unique_ptr<forwarded_reply> last{};     ///< The last failure, if any.
   request_sender sender{};
   bool lacks_worker = false;                 ///< True after the first `no_worker`.
   time_point give_up_at = time_point::max(); ///< When to stop waiting for a former leader's worker.
   time_point accepted_at{};
   std::optional<std::uint64_t> flow{}; ///< Key in the overload gate. Unset: exempt from load shedding.
 };
+
+using request_map = std::map<std::uint64_t, pending_request>;
 
 queue_cost cost_of_request(const application_request& app_request) {
   if (const auto* proposal = std::get_if<propose>(&app_request))
@@ -242,14 +245,16 @@ private:
     auto id = ++last_request_id_;
     auto key_hash = routing_key(content);
     content.timeout = {}; // or the raft actor would pass each attempt back to this actor
-    pending_request open{std::move(app_request), promise, cost, timeout, key_hash};
+    auto& open =
+      pending_requests_
+        .try_emplace(pending_requests_.end(), id, std::move(app_request), std::move(promise), cost, timeout, key_hash)
+        ->second;
     open.sender = std::move(from);
     open.accepted_at = at;
     open.flow = flow;
-    pending_requests_.emplace(id, std::move(open));
     arm_timer();
     begin(id);
-    return promise;
+    return caf::delegated<response>{};
   }
 
   void begin(std::uint64_t id) {
@@ -265,10 +270,10 @@ private:
       return true;
     auto owner = owner_of(open.key_hash, parts_.links->map().get());
     if (!owner) {
-      open.last = {owner.error().code, {}, owner.error().message, {}};
+      open.last = std::make_unique<forwarded_reply>(owner.error().code, raft_id{}, owner.error().message);
       open.retry_at = now() + attempt_delay;
-      if (open.last.code != status::restore_in_progress || !may_forward(open.app_request))
-        finish(id, std::move(open.last));
+      if (open.last->code != status::restore_in_progress || !may_forward(open.app_request))
+        finish(id, std::move(*open.last));
       return false;
     }
     if (open.own_session && *owner != partition_in(open.app_request))
@@ -481,11 +486,11 @@ private:
       const auto* proposed = reply.response ? std::get_if<propose_result>(&*reply.response) : nullptr;
       clear_sequence(open, code, proposed != nullptr ? proposed->first_sequence : 0);
     }
-    open.last = std::move(reply);
+    open.last = std::make_unique<forwarded_reply>(std::move(reply));
     if (was_local)
       send_to_leader(id);
     else
-      open.retry_at = now() + (open.last.code == status::no_worker ? await_worker(open) : backoff_after(open.last));
+      open.retry_at = now() + (open.last->code == status::no_worker ? await_worker(open) : backoff_after(*open.last));
   }
 
   time_span backoff_after(const forwarded_reply& reply) {
@@ -526,7 +531,8 @@ private:
   void finish(std::uint64_t id, forwarded_reply reply) {
     if (!reply.response)
       return reject(id, reply.code, std::move(reply.reason), reply.leader);
-    auto ended = close(id, reply.code);
+    auto closed = close(id, reply.code);
+    auto& ended = closed.mapped();
     auto deliver = [&]<class Response>(caf::typed_response_promise<Response>& promise) {
       auto* received = std::get_if<Response>(&*reply.response);
       auto response = received != nullptr ? std::move(*received) : Response{};
@@ -547,7 +553,8 @@ private:
   }
 
   void reject(std::uint64_t id, status code, std::string reason, raft_id leader = {}) {
-    auto ended = close(id, code);
+    auto closed = close(id, code);
+    auto& ended = closed.mapped();
     auto error = report(ended, {code, std::move(reason),
                                 code == status::proposal_queue_full ? overload_gate_.retry_after() : milliseconds{0}});
     parts_.counters->unanswered_forwards.add();
@@ -567,14 +574,15 @@ private:
     return ended.tracker.report(std::move(last));
   }
 
-  pending_request close(std::uint64_t id, status code) {
-    auto ended = std::move(pending_requests_.extract(id).mapped());
+  request_map::node_type close(std::uint64_t id, status code) {
+    auto closed = pending_requests_.extract(id);
+    const auto& ended = closed.mapped();
     share_->release(ended.cost);
     release_sequence(ended, code);
     auto is_served = outcome(code) == proposal_outcome::applied || outcome(code) == proposal_outcome::rejected;
     if (auto at = now(); ended.flow)
       is_served ? overload_gate_.served(at, at - ended.accepted_at, *ended.flow) : overload_gate_.dropped(*ended.flow);
-    return ended;
+    return closed;
   }
 
   /// Adds the address and the name, which nodes do not send to each other.
@@ -633,9 +641,11 @@ private:
     auto& open = pending_requests_.at(id);
     auto missing = parts_.links->unresponsive_suffix();
     if (!open.tracker.is_uncertain()) {
-      if (!open.last.response)
-        open.last.reason += missing;
-      return finish(id, std::move(open.last));
+      auto last = open.last ? std::move(*open.last)
+                            : forwarded_reply{status::node_is_not_leader, {}, "the partition has no known leader", {}};
+      if (!last.response)
+        last.reason += missing;
+      return finish(id, std::move(last));
     }
     auto outcome = std::holds_alternative<query>(open.app_request) ? "retry the query" : "the outcome is unknown";
     reject(id, status::proposal_timeout,
@@ -655,8 +665,8 @@ private:
 
   forwarder_parts parts_;
   std::unique_ptr<budget_share> share_;
-  std::map<std::uint64_t, pending_request> pending_requests_; ///< By id, so the oldest comes first.
-  std::vector<listed_attempt> unsent_;                        ///< For the next lists.
+  request_map pending_requests_;       ///< By id, so the oldest comes first.
+  std::vector<listed_attempt> unsent_; ///< For the next lists.
   std::uint64_t last_request_id_ = 0;
   client_sessions sessions_{{.seed = parts_.seed}};
   seeded_random jitter_{~parts_.seed};

@@ -141,7 +141,7 @@ public:
   template <class List, class F>
   void list(List& elements, std::size_t /*max*/, F put_element) {
     put_varint(elements.size());
-    for (auto& element : elements)
+    for (auto&& element : elements)
       put_element(element);
   }
 
