@@ -37,7 +37,8 @@ kommander_module(partition USES rpc swim wal_scheduler
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
          partition/snapshot/copy_service.cpp partition/group_changes.cpp partition/compaction/log_compactor.cpp partition/apply/machine_driver.cpp
          partition/write/proposal_admission.cpp partition/snapshot/range_mover.cpp partition/replica_reporter.cpp partition/pending_replies.cpp
-         partition/snapshot/snapshot_transfer.cpp partition/read/feed_service.cpp partition/snapshot/reseeder.cpp)
+         partition/snapshot/snapshot_transfer.cpp partition/read/feed_service.cpp partition/snapshot/reseeder.cpp
+         partition/read/term_checker_actor.cpp)
 kommander_module(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
         coordinator/members/eviction.cpp coordinator/bootstrap/bootstrap_core.cpp coordinator/members/join_tracker.cpp coordinator/members/local_membership.cpp

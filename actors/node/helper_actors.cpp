@@ -34,6 +34,8 @@ void helper_actors::start_caller() {
   forwards.attempt_timeout = config.start_election_timeout;
   forwards.seed = node_.identity->identity().start_values.front() ^ node_.self.id.value();
   forwarder = spawn_forwarder(node_.system(), std::move(forwards));
+  term_checker = spawn_term_checker(node_.system(), {node_.self.id, shared_.terms, node_.links, node_.routes});
+  node_.routes->set_term_checker(term_checker);
 }
 
 void helper_actors::start_bootstrap() {
@@ -211,7 +213,8 @@ void helper_actors::stop_services() {
     finder->stop();
   node_.routes->set_calls_receiver({});
   node_.routes->set_gossip_receiver({});
-  shut_down(bootstrap_, member, coordinator, forwarder, caller, swim, std::exchange(reporter, nullptr));
+  node_.routes->set_term_checker({});
+  shut_down(bootstrap_, member, coordinator, forwarder, term_checker, caller, swim, std::exchange(reporter, nullptr));
 }
 
 void helper_actors::stop_monitors() {

@@ -14,6 +14,7 @@ namespace kommander {
 struct helper_handles {
   node_caller_actor caller;
   forwarder_actor forwarder;
+  term_checker_actor term_checker;
   coordinator_actor coordinator; ///< This and the next two are null until the cluster exists.
   member_actor member;
   swim_actor swim;
@@ -35,7 +36,7 @@ public:
       discovery_{std::move(finder)},
       reports_{std::move(reports)} {}
 
-  /// Starts the node caller and the forwarder.
+  /// Starts the node caller, the forwarder and the term checker.
   void start_caller();
   void start_bootstrap();
   /// Starts the actors that depend on the cluster membership.

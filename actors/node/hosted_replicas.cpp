@@ -39,7 +39,8 @@ void hosted_replicas::adopt(completed_restore log) {
   recovered_.at(system_partition) = std::move(log.system);
 }
 
-void hosted_replicas::start_recovered(log_actor forwarder) {
+void hosted_replicas::start_recovered(log_actor forwarder, term_checker_actor term_checker) {
+  term_checker_ = std::move(term_checker);
   forwarder_ = std::move(forwarder);
   for (auto& [id, found] : std::exchange(recovered_, {})) {
     if (id)
@@ -118,6 +119,8 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.cluster = node_.identity->identity().cluster;
   parts.former_clusters = node_.former_clusters;
   parts.forwarder = forwarder_;
+  parts.terms = shared_.terms;
+  parts.term_checker = term_checker_;
   parts.observer = node_.weak();
   parts.had_broken_import = broken_imports_.contains(id);
   if (auto pending = restarts_.find(id); pending != restarts_.end())

@@ -23,6 +23,7 @@ struct replica_resources {
   std::shared_ptr<snapshot_work> snapshot_requests = std::make_shared<snapshot_work>();
   std::shared_ptr<active_partitions> active = std::make_shared<active_partitions>();
   std::shared_ptr<election_limiter> elections = std::make_shared<election_limiter>();
+  std::shared_ptr<followed_terms> terms = std::make_shared<followed_terms>();
   std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>();
   std::shared_ptr<throttled_logger> logger = std::make_shared<throttled_logger>(component_logger("partition"));
   std::shared_ptr<const std::vector<raft_id>> maintenance = std::make_shared<const std::vector<raft_id>>();
@@ -52,7 +53,7 @@ public:
   /// Replaces what was found in the log. Only before `start_recovered`.
   void adopt(completed_restore log);
   /// Starts the partitions found in the log at startup.
-  void start_recovered(log_actor forwarder);
+  void start_recovered(log_actor forwarder, term_checker_actor term_checker);
   /// Executes the core's pending actions.
   void reconcile();
   void publish_routes();
@@ -118,6 +119,7 @@ private:
   std::map<partition_id, recovered_partition> recovered_; ///< Partitions that wait for `start_recovered`.
   std::map<partition_id, machine_handle> machines_;       ///< State machines of these partitions.
   state_machine_factory factory_;
+  term_checker_actor term_checker_;
   log_actor forwarder_;
   replica_table partitions_;
   std::map<partition_id, partition_actor> leaving_;              ///< Removed partitions that have not exited yet.

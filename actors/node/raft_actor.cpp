@@ -230,7 +230,7 @@ private:
   /// Starts everything that depends on the cluster membership.
   void start_services() {
     helpers_.start_services();
-    replicas_.start_recovered(helpers_.forwarder);
+    replicas_.start_recovered(helpers_.forwarder, helpers_.term_checker);
     waits_.on_cluster_found();
   }
 

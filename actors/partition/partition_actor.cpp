@@ -59,6 +59,8 @@ public:
       },
       [this](const wal_written& x) { flush_after([&] { on_written(x); }); },
       [this](const batch_tick&) { flush_after([&] { on_batch_tick(); }); },
+      [this](const read_barrier& x) { return serve<read_result>(reads_, x); },
+      [this](const term_checked_input& x) { flush_after([&] { on_term_checked(x); }); },
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_suspected(x); },
       [this](const disk_degraded&) { on_disk_degraded(); },
@@ -68,7 +70,6 @@ public:
       [this](wal_read_done& x) { on_read(x); },
       [this](const transfer_leadership& x) { return serve<operation_result>(group_, x); },
       [this](const step_down& x) { return serve<operation_result>(group_, x); },
-      [this](const read_barrier& x) { return serve<read_result>(reads_, x); },
       [this](const query& x) { return serve<query_result>(reads_, x); },
       [this](propose_batch& x) { return lead_or_forward(x, cost_of(x)); },
       [this](commit_proposal& x) { return lead_or_forward(x, small_request_cost); },
@@ -101,6 +102,7 @@ public:
   void on_exit() override {
     if (!parts_.active)
       return; // already called
+    publish_followed_term({});
     fail_callers(status::replication_failed,
                  "the partition has ended on this node; the entries may still be committed");
     end_transfers();
@@ -117,7 +119,7 @@ public:
 private:
   // -- inputs -----------------------------------------------------------------------------------------------------
 
-  /// Handles a message of the write path. If no other message waits, none could share the flush, so it follows at once.
+  /// Handles a message of the write or read path. If no other message waits, none could share the flush, so it follows at once.
   void flush_after(const auto& handle) {
     if (replica_.needs_flush_after(handle))
       cafx::mailbox_is_empty(this) ? on_flush() : replica_.schedule_flush();
@@ -130,10 +132,13 @@ private:
     if constexpr (std::is_same_v<Request, propose>) {
       flush_after([&] { part.handle(incoming, {*this, std::move(promise)}); });
     } else {
-      if constexpr (!std::is_same_v<Part, read_service>)
+      responder<Result> reply_to{[promise](Result result) mutable { promise.deliver(std::move(result)); }};
+      if constexpr (std::is_same_v<Part, read_service>) {
+        flush_after([&] { part.handle(incoming, std::move(reply_to)); });
+      } else {
         proposals_.admit_round(); // the sender may rely on the order
-      part.handle(incoming,
-                  responder<Result>{[promise](Result result) mutable { promise.deliver(std::move(result)); }});
+        part.handle(incoming, std::move(reply_to));
+      }
     }
     return caf::delegated<Result>{};
   }
@@ -198,6 +203,11 @@ private:
         deliveries_.on_leader_message(message, machine_.time_since_delivery());
       }
     }
+  }
+
+  void on_term_checked(const term_checked_input& outcome) {
+    step_if_running(outcome);
+    sample_round_trip();
   }
 
   /// Completes the round-trip sample once a quorum has acknowledged its heartbeat round.
@@ -294,6 +304,7 @@ private:
     replica_.flush([&](raft_core& core) {
       if (core.has_deferred_reads() && !should_batch_reads())
         replica_.step(overlap_reads_input{});
+      begin_term_check(core);
       process_output(core.take_output(may_batch && should_batch_entries(), may_batch && should_batch_committed()));
       return commit_queue_.may_push(); // callers get their responses before the waiting entries are pushed
     });
@@ -301,6 +312,22 @@ private:
     if (auto observer =
           replica_.batcher.request_yield() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr)
       send(caf::actor_cast<node_observer>(observer), batch_tick{replica_.id});
+  }
+
+  /// Between distant nodes, each partition overlaps its own rounds instead.
+  void begin_term_check(raft_core& core) {
+    if (core.waiting_reads() == 0 || !parts_.term_checker || round_pacer_.linger_time())
+      return;
+    auto map = parts_.links->map();
+    if (auto check = map && map->format >= term_check_format ? core.begin_term_check() : std::nullopt) {
+      round_pacer_.sent(check->round, replica_.now());
+      send(parts_.term_checker, *std::move(check));
+    }
+  }
+
+  void publish_followed_term(raft_term term) {
+    if (std::exchange(followed_term_, term) != term)
+      parts_.terms->set(replica_.id, term);
   }
 
   bool should_batch_entries() {
@@ -356,6 +383,7 @@ private:
   }
 
   void process_output(raft_output out) {
+    publish_followed_term(core_.followed_term());
     if (!core_.has_failed() && !check_invariants())
       return;
     if (out.role_changed)
@@ -666,6 +694,7 @@ private:
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
   round_pacer round_pacer_;
   link_batches links_;
+  raft_term followed_term_;  ///< As last published.
   bool was_removed_ = false; ///< True if it stops because the partition was removed.
   std::optional<time_point>
     election_prompted_at_; ///< When this failed leader last prompted an election, if it still does.

@@ -18,6 +18,7 @@
 #include "actors/partition/curable_stops.hpp"
 #include "actors/partition/election_limiter.hpp"
 #include "actors/partition/leadership.hpp"
+#include "actors/partition/read/term_checker_actor.hpp"
 #include "actors/partition/snapshot/snapshot_limiter.hpp"
 #include "actors/partition/snapshot/snapshot_work.hpp"
 #include "actors/partition/throttled_logger.hpp"
@@ -121,7 +122,7 @@ using partition_actor =
               void(batch_tick), state_part(copy_state), void(end_copy), void(resume_snapshots), log_part(copy_log),
               operation_result(retain_for_client), applied_page(read_applied), void(feed_timer),
               operation_result(drain_feeds), void(flush_output), operation_result(reseed),
-              operation_result(erasure_request)>;
+              operation_result(erasure_request), void(term_checked_input)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -143,8 +144,9 @@ struct partition_parts : partition_settings {
   std::shared_ptr<node_counters> counters;                                                ///< Node-wide.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition refunds it.
   std::shared_ptr<budget_share> writes;    ///< Budget for entries that are not on disk yet.
-  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();        ///< Node-wide.
-  std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>(); ///< Node-wide.
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();          ///< Node-wide.
+  std::shared_ptr<curable_stops> stops = std::make_shared<curable_stops>();   ///< Node-wide.
+  std::shared_ptr<followed_terms> terms = std::make_shared<followed_terms>(); ///< Node-wide.
   std::shared_ptr<const node_directory> links;
   std::shared_ptr<node_clock> clock;           ///< Node-wide.
   std::shared_ptr<active_partitions> active;   ///< Node-wide.
@@ -155,7 +157,8 @@ struct partition_parts : partition_settings {
   machine_handle machine;
   std::uint64_t cluster = 0;                  ///< Random cluster id. 0: not known yet.
   std::vector<std::uint64_t> former_clusters; ///< Ids that the cluster had before its recoveries.
-  log_actor forwarder;            ///< Takes over requests when this node no longer leads. Invalid: they are rejected.
+  log_actor forwarder; ///< Takes over requests when this node no longer leads. Invalid: they are rejected.
+  term_checker_actor term_checker;
   caf::weak_actor_ptr observer;   ///< A `node_observer`. Weak, so that an unreferenced node can terminate.
   std::string previous_failure;   ///< Why the replica failed, if it is restarting for a reseed. Empty: a normal start.
   bool had_broken_import = false; ///< True if the last import before this start threw an exception.

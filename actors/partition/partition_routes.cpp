@@ -1,6 +1,7 @@
 #include "actors/partition/partition_routes.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace kommander {
 
@@ -24,6 +25,17 @@ void partition_routes::dispatch_gossip(std::vector<raft_message>& messages) cons
     caf::anon_send<caf::message_priority::high>(*receiver, std::move(received));
 }
 
+/// Moves the term claims out of `messages`.
+void partition_routes::dispatch_claims(std::vector<raft_message>& messages) const {
+  auto is_claim = [](const raft_message& x) { return std::holds_alternative<term_claims>(x.body); };
+  claims_received received{{std::from_range, messages | std::views::filter(is_claim) | std::views::as_rvalue}};
+  if (received.messages.empty())
+    return;
+  std::erase_if(messages, is_claim);
+  if (auto receiver = term_checker_.load(); receiver && *receiver)
+    caf::anon_send(*receiver, std::move(received));
+}
+
 /// Moves the calls and their responses out of `messages`.
 void partition_routes::dispatch_calls(std::vector<raft_message>& messages) const {
   auto first = std::ranges::stable_partition(messages, [](const raft_message& x) { return !x.is_between_nodes(); });
@@ -38,6 +50,7 @@ void partition_routes::dispatch_calls(std::vector<raft_message>& messages) const
 void partition_routes::deliver(std::vector<raft_message>&& messages) const {
   if (std::ranges::any_of(messages, &raft_message::is_between_nodes)) {
     dispatch_gossip(messages);
+    dispatch_claims(messages);
     dispatch_calls(messages);
   }
   auto table = get();

@@ -40,6 +40,11 @@ public:
     gossip_receiver_.store(std::make_shared<const gossip_receiver>(std::move(receiver)));
   }
 
+  /// Sets the receiver for `term_claims`. An invalid handle drops them.
+  void set_term_checker(term_checker_actor receiver) {
+    term_checker_.store(std::make_shared<const term_checker_actor>(std::move(receiver)));
+  }
+
   /// Sends the messages of one peer to their receivers, in order. Messages for partitions that do not run here are
   /// dropped.
   void deliver(std::vector<raft_message>&& messages) const;
@@ -50,11 +55,13 @@ public:
 
 private:
   void dispatch_gossip(std::vector<raft_message>& messages) const;
+  void dispatch_claims(std::vector<raft_message>& messages) const;
   void dispatch_calls(std::vector<raft_message>& messages) const;
 
   shared_value<partition_table> table_;
-  shared_value<node_calls_receiver> calls_receiver_; ///< Either receiver may be null.
+  shared_value<node_calls_receiver> calls_receiver_; ///< Each receiver may be null.
   shared_value<gossip_receiver> gossip_receiver_;
+  shared_value<term_checker_actor> term_checker_;
 };
 
 } // namespace kommander

@@ -174,7 +174,23 @@ struct read_input {
 /// Starts a read-index attempt for deferred reads (`has_deferred_reads`) while another is outstanding. Always safe.
 struct overlap_reads_input {};
 
+/// The outcome of a `term_check`. If its followers are no quorum, the leader asks the replicas with heartbeats.
+struct term_checked_input {
+  raft_term term;
+  std::uint64_t round = 0;
+  std::vector<raft_id> followers; ///< Voters whose `followed_term()` was `term` at some time after the check began.
+};
+
 // -- outputs ------------------------------------------------------------------------------------------------------
+
+/// A heartbeat round for reads that the owner carries out, together with those of other groups.
+struct term_check {
+  partition_id partition;
+  raft_term term;
+  std::uint64_t round = 0;
+  std::vector<raft_id> voters; ///< Without the leader.
+  std::size_t needed = 0;      ///< So many of them make a quorum with the leader.
+};
 
 /// Entries that are needed, but are no longer in memory.
 struct log_read {
@@ -262,6 +278,7 @@ public:
   void step(const skip_entry_input& input);
   void step(const read_input& input);
   void step(const overlap_reads_input& input);
+  void step(const term_checked_input& input);
   void step(const peer_suspected_input& input);
   void step(const peer_disconnected_input& input);
   void step(const election_permit_input& input);
@@ -293,6 +310,9 @@ public:
   /// Terms, votes, heartbeats, commits and responses are never held. `hold_apply` does the same for committed entries.
   raft_output take_output(bool hold_entries = false, bool hold_apply = false);
 
+  /// If `take_output` would send heartbeats only to confirm local reads, returns a check that replaces them.
+  std::optional<term_check> begin_term_check();
+
   /// True on a leader whose written entries are all committed, if its write queue has room. It then need not hold new
   /// entries for its own disk (design rule 8).
   [[nodiscard]] bool may_outrun_own_disk() const noexcept;
@@ -313,6 +333,8 @@ public:
   [[nodiscard]] raft_id voted_for() const noexcept;
   [[nodiscard]] raft_id leader_id() const noexcept; ///< 0: unknown.
   [[nodiscard]] bool is_leader() const noexcept;
+  /// Returns the term whose leader this replica follows. 0: none.
+  [[nodiscard]] raft_term followed_term() const noexcept;
   /// True for this node, and for peers that respond to this leader's heartbeats.
   [[nodiscard]] bool reaches(raft_id node) const;
   /// True if this node leads, its no-op is committed, and everything before it is applied (design rule 4).
@@ -484,6 +506,7 @@ private:
   static void on(const raft_message&, const node_call&) noexcept {}
   static void on(const raft_message&, const node_response&) noexcept {}
   static void on(const raft_message&, const node_gossip&) noexcept {}
+  static void on(const raft_message&, const term_claims&) noexcept {}
   void on(const raft_message& message, const catch_up_request& request);
   void on(const raft_message& message, const catch_up_reply& reply);
   void maybe_end_quarantine();

@@ -1,7 +1,7 @@
 // Linearizable reads using read-index, on the leader and, through it, on followers (thesis, section 6.4; design rule
 // 10). They do not rely on clocks. A read is served only after a quorum has acknowledged, in this term, a heartbeat
 // round that started after the read arrived. No other leader can have committed entries before that round, even after a
-// long process pause.
+// long process pause. A `term_check` can stand for such a round.
 #include <algorithm>
 
 #include "actors/raft/raft_core.hpp"
@@ -26,6 +26,36 @@ void raft_core::step(const read_input& input) {
 void raft_core::step(const overlap_reads_input&) {
   if (has_deferred_reads())
     is_leader() ? begin_heartbeat_round(std::get<leader>(role_)) : request_read_index();
+}
+
+/// A follower that waits for a read index also needs the commit index, which only a heartbeat brings.
+std::optional<term_check> raft_core::begin_term_check() {
+  auto* self = std::get_if<leader>(&role_);
+  if (self == nullptr || !can_start_read_attempt() || !self->peer_reads.empty() || !is_ready() || group().is_joint()
+      || !group().is_voter(options_.self) || group().majority() == 1)
+    return std::nullopt;
+  reads_.begin(++self->round);
+  term_check check{options_.partition, state_.current_term, self->round, group().voters, group().majority() - 1};
+  std::erase(check.voters, options_.self);
+  return check;
+}
+
+void raft_core::step(const term_checked_input& input) {
+  auto* self = std::get_if<leader>(&role_);
+  if (self == nullptr || input.term != state_.current_term || input.round > self->round)
+    return;
+  auto responders = input.followers;
+  responders.push_back(options_.self);
+  if (tally(group(), responders, {}) == vote_result::won)
+    self->checked_round = std::max(self->checked_round, input.round);
+  else if (reads_.oldest_attempt() == input.round)
+    send_heartbeats(*self);
+  confirm_reads();
+}
+
+raft_term raft_core::followed_term() const noexcept {
+  const auto* self = std::get_if<follower>(&role_);
+  return self != nullptr && self->leader ? state_.current_term : raft_term{};
 }
 
 bool raft_core::needs_read_attempt() const noexcept {
@@ -66,6 +96,8 @@ time_point raft_core::read_retry_deadline() const noexcept {
 }
 
 bool raft_core::has_quorum_ack(const leader& self, std::uint64_t round) const {
+  if (round <= self.checked_round)
+    return true;
   std::vector<raft_id> responders{options_.self};
   for (const auto& [id, peer] : self.peers)
     if (peer.acked_round >= round)

@@ -67,6 +67,7 @@ struct leader {
   time_point last_heartbeat{};
   time_point last_quorum_check{};
   std::uint64_t round = 0;            ///< Last heartbeat round.
+  std::uint64_t checked_round = 0;    ///< Last round that a `term_check` has confirmed.
   raft_id transferee;                 ///< Target of a transfer. 0: none.
   bool timeout_now_sent = false;      ///< True once the transferee was asked to campaign.
   time_point transfer_deadline{};     ///< Deadline for finding a successor. 0: not looking for one.

@@ -9,7 +9,7 @@ static_assert(
   std::is_same_v<raft_message_body,
                  std::variant<vote_request, vote_reply, append_request, append_reply, heartbeat, heartbeat_reply,
                               timeout_now, catch_up_request, catch_up_reply, read_index_request, read_index_reply,
-                              snapshot_chunk, snapshot_reply, node_call, node_response, node_gossip>>);
+                              snapshot_chunk, snapshot_reply, node_call, node_response, node_gossip, term_claims>>);
 
 template <class Codec>
 void fields(Codec& codec, log_position& position) {
@@ -111,6 +111,17 @@ void fields(Codec& codec, node_response& response) {
 template <class Codec>
 void fields(Codec& codec, node_gossip& gossip) {
   codec(gossip.body);
+}
+
+template <class Codec>
+void fields(Codec& codec, term_claim& claim) {
+  codec(claim.partition, claim.term, claim.round, claim.is_followed);
+}
+
+template <class Codec>
+void fields(Codec& codec, term_claims& check) {
+  codec(check.is_response);
+  codec.list(check.claims);
 }
 
 } // namespace kommander

@@ -116,6 +116,48 @@ CAF_TEST(a client sends its writes as lists and each gets its own result) {
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
 }
 
+CAF_TEST(the reads of all partitions share their exchange with each peer) {
+  constexpr std::uint32_t partitions = 32;
+  testing::cluster x{spawn_echo, {.partitions = partitions}};
+  x.start_all();
+  for (std::uint32_t id = 1; id <= partitions; ++id)
+    x.move_leader(partition_id{id}, 1);
+  auto read_all = [&] {
+    std::vector<testing::pending_ptr<read_result>> open(partitions);
+    for (std::uint32_t id = 1; id <= partitions; ++id)
+      open[id - 1] = x.ask<read_result>(x.node(1), read_barrier{partition_id{id}});
+    for (const auto& each : open)
+      CAF_REQUIRE_EQUAL(x.await(each).code, status::success);
+    x.scheduler.settle();
+  };
+  read_all();
+  std::size_t messages = 0;
+  x.network->lose([&](const raft_message&) { return ++messages, false; });
+  auto begin = x.now();
+  read_all();
+  x.lose<>();
+  CAF_CHECK(x.now() == begin);
+  CAF_CHECK_LESS(messages, partitions / 2); // heartbeats would take four for each partition
+}
+
+CAF_TEST(a deposed leader serves no read although its claims reach the other nodes) {
+  testing::cluster_options options;
+  options.adjust = [](raft_config& config) { config.enable_check_quorum = config.enable_quiescence = false; };
+  testing::cluster x{spawn_echo, options};
+  x.start_all();
+  x.move_leader(first, 1);
+  x.scheduler.run_for(200ms);
+  x.network->lose([](const raft_message& message) {
+    return message.partition == first && (message.to == raft_id{1} || message.from == raft_id{1});
+  });
+  const read_barrier read{.partition = first, .forward = false};
+  CAF_REQUIRE(x.call(1, read).ok()); // without any heartbeat
+  x.wait_until([&] { return x.call(2, is_leader{first}).ok() || x.call(3, is_leader{first}).ok(); }, "a new leader");
+  CAF_REQUIRE(x.call(1, is_leader{first}).ok());
+  CAF_CHECK(!x.call(1, read).ok());
+  x.lose<>();
+}
+
 CAF_TEST(no single disk delays a commit) {
   for (std::size_t slow = 1; slow <= 3; ++slow) {
     cluster_test::virtual_cluster x{cluster_test::cluster_options{}};

@@ -50,6 +50,7 @@ constexpr std::array counters{
   named_count{"compactions", &dose::compactions},
   named_count{"chunks", &dose::chunks},
   named_count{"chunks ahead", &dose::chunks_ahead},
+  named_count{"term checks", &dose::term_checks},
   named_count{"overlaps", &dose::overlaps},
   named_count{"imports", &dose::imports},
   named_count{"installs", &dose::installs},

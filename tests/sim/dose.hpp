@@ -82,6 +82,7 @@ struct dose {
   std::uint64_t compactions = 0;        ///< Compactions of logs.
   std::uint64_t chunks = 0;             ///< Stored chunks of snapshots.
   std::uint64_t chunks_ahead = 0;       ///< Chunks that were read while earlier ones had no response.
+  std::uint64_t term_checks = 0;        ///< Checks that have stood for a heartbeat round.
   std::uint64_t overlaps = 0;           ///< Attempts for reads that began before the end of the previous one.
   std::uint64_t imports = 0;            ///< Imported snapshots.
   std::uint64_t installs = 0;           ///< Written boundaries after an import.

@@ -52,6 +52,7 @@ sim_node::sim_node(node_context context, raft_id id)
 
 void sim_node::start(std::uint64_t tick) {
   up_ = true;
+  term_checks_ = term_check_core{id_};
   if (context_.trace.on())
     context_.trace.line(id_, "starts");
   std::vector<partition_id> hosted;
@@ -124,6 +125,7 @@ void sim_node::stop(replica& x) {
   x.exported.clear();
   x.received.clear();
   x.touched = false;
+  x.followed_term = {};
   x.written = x.durable = write_sequence{};
   context_.facts.stopped(id_, x.partition);
   if (elastic_)
@@ -203,6 +205,8 @@ void sim_node::run(std::uint64_t tick) {
     if (x.touched)
       drain(x, tick);
   }
+  for (auto& message : term_checks_.take_messages(clock_.now()))
+    context_.network.send(std::move(message), tick);
 }
 
 void sim_node::end_writes(std::uint64_t tick) {
@@ -276,6 +280,12 @@ void sim_node::end_reads(replica& x, std::uint64_t tick) {
 
 void sim_node::take_messages(std::uint64_t tick) {
   for (auto& message : std::exchange(inbox_, {})) {
+    if (auto* claims = std::get_if<term_claims>(&message.body)) {
+      if (context_.trace.on())
+        context_.trace.line(id_, "<- n" + to_string(message.from) + " " + to_text(message));
+      take_claims(message.from, std::move(*claims), tick);
+      continue;
+    }
     if (message.is_between_nodes()) {
       elastic_->called(message);
       continue;
@@ -291,6 +301,19 @@ void sim_node::take_messages(std::uint64_t tick) {
     x.core->step(message);
     touched(x, tick);
   }
+}
+
+void sim_node::take_claims(raft_id from, term_claims content, std::uint64_t tick) {
+  auto followed_term = [&](partition_id partition) { return replica_of(partition).followed_term; };
+  if (!content.is_response)
+    return context_.network.send(term_checks_.respond(from, std::move(content), followed_term), tick);
+  for (const auto& [partition, outcome] : term_checks_.on_response(from, content))
+    if (auto& x = replica_of(partition); x.core) {
+      ++context_.counts.term_checks;
+      unquiesce(x);
+      x.core->step(outcome);
+      touched(x, tick);
+    }
 }
 
 void sim_node::take_disconnects(std::uint64_t tick) {
@@ -395,8 +418,12 @@ void sim_node::drain(replica& x, std::uint64_t tick, bool may_hold) {
     ++context_.counts.overlaps;
     x.core->step(overlap_reads_input{});
   }
+  if (auto check = context_.settings.seed % 4 >= 2 ? x.core->begin_term_check() : std::nullopt)
+    term_checks_.add(*std::move(check));
   if (!x.core->has_output())
     return;
+  if (!seeded("followed-term-stays") || !x.followed_term)
+    x.followed_term = x.core->followed_term();
   auto hold = may_hold && context_.settings.holds_entries && x.durable < x.written && !x.core->may_outrun_own_disk();
   auto out = x.core->take_output(hold);
   context_.counts.last_resorts += out.role_changed && x.core->is_leader() && x.core->is_in_maintenance(id_) ? 1 : 0;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/partition/read/term_check_core.hpp"
 #include "actors/raft/apply_stall_detector.hpp"
 #include "actors/raft/disk_stall_detector.hpp"
 #include "actors/raft/raft_core.hpp"
@@ -188,6 +189,7 @@ private:
     std::string received;
     register_machine registers; ///< State machine. Its applied state survives the death of the node.
     bool touched = false;
+    raft_term followed_term;         ///< As of the last output.
     write_sequence written, durable; ///< Last write to the disk, and last durable write.
     disk_stall_detector watch{time_span{0}};
     apply_stall_detector machine{time_span{0}, time_point{}};
@@ -208,6 +210,7 @@ private:
   void end_applies(replica& x, std::uint64_t tick);
   void apply(replica& x, const entry& each);
   void take_messages(std::uint64_t tick);
+  void take_claims(raft_id from, term_claims content, std::uint64_t tick);
   void take_disconnects(std::uint64_t tick);
   void take_requests(std::uint64_t tick);
   void unquiesce(replica& x);
@@ -268,6 +271,7 @@ private:
   sim_clock clock_;
   std::vector<replica> replicas_;
   std::vector<raft_message> inbox_;
+  term_check_core term_checks_{id_};
   std::vector<arriving_request> requests_;
   std::vector<raft_id> suspected_; ///< Suspected nodes of this tick.
   std::vector<raft_id> disconnected_;

@@ -73,7 +73,7 @@ CAF_TEST(all invariants hold for a fixed series of seeds and every fault occurs)
   CAF_CHECK(counts.leader_disconnects > 0);
   CAF_CHECK(counts.compactions > 0 && counts.chunks > counts.imports && counts.imports > 0);
   CAF_CHECK(counts.installs > counts.kept_tails);
-  CAF_CHECK(counts.chunks_ahead > 0 && counts.overlaps > 0);
+  CAF_CHECK(counts.chunks_ahead > 0 && counts.overlaps > 0 && counts.term_checks > 0);
   CAF_CHECK(counts.stalls > 0 && counts.hangs > 0 && counts.rejections > 0);
   CAF_CHECK(counts.elastic_runs > 0);
   if (seeds < 500)

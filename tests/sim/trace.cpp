@@ -91,6 +91,14 @@ std::string body_text(const node_gossip& x) {
   return "gossip of " + std::to_string(x.body.size()) + " bytes";
 }
 
+std::string body_text(const term_claims& x) {
+  std::string text = x.is_response ? "answers to claims" : "claims";
+  for (const auto& each : x.claims)
+    text += " p" + to_string(each.partition) + " T" + to_string(each.term) + " round " + std::to_string(each.round)
+            + (each.is_followed ? " holds" : "");
+  return text;
+}
+
 } // namespace
 
 std::string to_text(const raft_message& x) {

@@ -178,10 +178,28 @@ struct node_gossip {
   friend bool operator==(const node_gossip&, const node_gossip&) = default;
 };
 
+/// A leader's claim that the receiving node still follows it in one partition.
+struct term_claim {
+  partition_id partition;
+  raft_term term;
+  std::uint64_t round = 0;  ///< The heartbeat round that the claim stands for.
+  bool is_followed = false; ///< In a response: true if the claim holds.
+
+  friend bool operator==(const term_claim&, const term_claim&) = default;
+};
+
+/// Confirms the reads of many partitions at once; see actors/partition/read/term_check_core.hpp. It may be lost.
+struct term_claims {
+  bool is_response = false;
+  std::vector<term_claim> claims;
+
+  friend bool operator==(const term_claims&, const term_claims&) = default;
+};
+
 using raft_message_body =
   std::variant<vote_request, vote_reply, append_request, append_reply, heartbeat, heartbeat_reply, timeout_now,
                catch_up_request, catch_up_reply, read_index_request, read_index_reply, snapshot_chunk, snapshot_reply,
-               node_call, node_response, node_gossip>;
+               node_call, node_response, node_gossip, term_claims>;
 
 /// Message between two members of a partition's group.
 struct raft_message {
@@ -207,13 +225,15 @@ struct raft_message {
       sum += response->body.size();
     if (const auto* gossip = std::get_if<node_gossip>(&body))
       sum += gossip->body.size();
+    if (const auto* check = std::get_if<term_claims>(&body))
+      sum += check->claims.size() * sizeof(term_claim);
     return sum;
   }
 
   /// True if the message is for the node rather than a partition's core.
   [[nodiscard]] bool is_between_nodes() const noexcept {
     return std::holds_alternative<node_call>(body) || std::holds_alternative<node_response>(body)
-           || std::holds_alternative<node_gossip>(body);
+           || std::holds_alternative<node_gossip>(body) || std::holds_alternative<term_claims>(body);
   }
 
   /// True if the message must not queue behind entries: everything except non-empty appends, chunks and RPCs.

@@ -174,6 +174,9 @@ public:
   template <class... Kinds>
   void lose() {
     network->lose([]([[maybe_unused]] const raft_message& message) {
+      if (const auto* shared = std::get_if<term_claims>(&message.body)) // the heartbeats for reads, of many partitions
+        return shared->is_response ? (std::is_same_v<Kinds, heartbeat_reply> || ...)
+                                   : (std::is_same_v<Kinds, heartbeat> || ...);
       return (std::holds_alternative<Kinds>(message.body) || ...);
     });
   }

@@ -9,6 +9,7 @@ const std::vector<seeded_bug>& seeded_bugs() {
   static const std::vector<seeded_bug> all{
 #include "core_bugs.inc"
     {"durable-before-sync", "The owner reports a write as durable before the sync."},
+    {"followed-term-stays", "A node still confirms a term after its replica has left it."},
     {"acknowledgement-before-sync", "The writer sends a follower's acknowledgement before the sync."},
     {"disk-forgets-synced-tail", "A disk loses synced entries when its node dies."},
     {"disk-forgets-vote", "A disk keeps the entries and the term, but loses the vote when its node dies."},

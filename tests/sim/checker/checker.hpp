@@ -245,6 +245,7 @@ private:
   static void check_message(const raft_message& message, const node_call& call);
   static void check_message(const raft_message& message, const node_response& response);
   static void check_message(const raft_message& message, const node_gossip& gossip);
+  static void check_message(const raft_message& message, const term_claims& check);
   void check_message(const raft_message& message, const vote_request& request);
   void check_message(const raft_message& message, const vote_reply& reply);
   void check_message(const raft_message& message, const append_request& request);

@@ -64,6 +64,10 @@ struct body_printer {
     return " bytes=" + std::to_string(gossip.body.size());
   }
 
+  std::string operator()(const term_claims& check) const {
+    return " claims=" + std::to_string(check.claims.size());
+  }
+
   std::string operator()(const catch_up_request& request) const {
     return " last=" + num(request.last);
   }
@@ -134,6 +138,10 @@ struct kind_namer {
 
   std::string operator()(const node_gossip&) const {
     return "gossip";
+  }
+
+  std::string operator()(const term_claims&) const {
+    return "claims";
   }
 
   std::string operator()(const catch_up_request&) const {

@@ -145,6 +145,9 @@ CAF_TEST(the encoding of the rarer messages is unchanged) {
                                                 "026162");
   check_golden(node_gossip{bytes{"ab"}}, "010f03ac02"
                                          "026162");
+  check_golden(term_claims{true, {{partition_id{7}, raft_term{5}, 128, true}}}, "011003ac02"
+                                                                                "0101"
+                                                                                "0705800101");
 }
 
 CAF_TEST(the encoding of an entry is unchanged) {

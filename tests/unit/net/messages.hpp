@@ -54,7 +54,7 @@ public:
 
   raft_message next() {
     raft_message x{partition_id{number()}, node_1, node_2, raft_term{number()}, {}};
-    switch (random_() % 16) {
+    switch (random_() % 17) {
       case 0: x.body = vote_request{flag(), flag(), position()}; break;
       case 1: x.body = vote_reply{flag(), flag(), number()}; break;
       case 2: x.body = append(); break;
@@ -74,6 +74,7 @@ public:
         break;
       case 13: x.body = node_response{number(), bytes{std::string(random_() % 40, 'a')}}; break;
       case 14: x.body = node_gossip{bytes{std::string(random_() % 40, 'g')}}; break;
+      case 15: x.body = term_claims{flag(), {{partition_id{number()}, raft_term{number()}, number(), flag()}}}; break;
       default: x.body = timeout_now{}; break;
     }
     return x;

@@ -1,6 +1,6 @@
 # The parts of a partition.
 kommander_tests(partition SOURCES election_limiter_test.cpp throttled_logger_test.cpp stale_target_filter_test.cpp
-                append_batcher_test.cpp round_pacer_test.cpp commit_meter_test.cpp
+                append_batcher_test.cpp round_pacer_test.cpp commit_meter_test.cpp term_check_test.cpp
                 compaction_core_test.cpp snapshot_stream_test.cpp delivery_test.cpp results_test.cpp delivery_batcher_test.cpp
                 export_core_test.cpp log_tail_test.cpp page_reader_test.cpp snapshot_limiter_test.cpp versions_test.cpp
                 LINK kommander_core)

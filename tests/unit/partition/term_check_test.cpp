@@ -1,0 +1,77 @@
+#define CAF_SUITE term_check
+#include "actors/partition/read/term_check_core.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <cstdint>
+#include <variant>
+#include <vector>
+
+using namespace kommander;
+
+namespace {
+
+constexpr raft_id self{1}, second{2}, third{3};
+constexpr raft_term term{4};
+
+struct fixture {
+  term_check_core leader{self};
+  time_point now{std::chrono::seconds{1}};
+
+  void add(std::uint64_t partition, std::uint64_t round) {
+    leader.add({partition_id{partition}, term, round, {second, third}, 1});
+  }
+
+  /// Lets the receiver of `request`, whose replicas are all in `followed`, respond.
+  std::vector<term_check_core::outcome> answer(const raft_message& request, raft_term followed = term) {
+    auto response = term_check_core{request.to}.respond(self, std::get<term_claims>(request.body),
+                                                        [=](partition_id) { return followed; });
+    return leader.on_response(response.from, std::get<term_claims>(response.body));
+  }
+};
+
+} // namespace
+
+CAF_TEST_FIXTURE_SCOPE(term_check_tests, fixture)
+
+CAF_TEST(the checks of many partitions share one message to each peer and end once) {
+  for (std::uint64_t partition = 1; partition <= 64; ++partition)
+    add(partition, 7);
+  auto sent = leader.take_messages(now);
+  CAF_REQUIRE_EQUAL(sent.size(), 2U);
+  auto decided = answer(sent[1]);
+  CAF_REQUIRE_EQUAL(decided.size(), 64U);
+  CAF_CHECK(decided.back().second.round == 7 && decided.back().second.followers == std::vector{third});
+  CAF_CHECK(answer(sent[0]).empty() && answer(sent[1]).empty());
+}
+
+CAF_TEST(a response to an earlier check confirms no later one) {
+  add(1, 7);
+  auto sent = leader.take_messages(now);
+  add(1, 8);
+  CAF_CHECK(answer(sent[0]).empty());
+  leader.add({partition_id{1}, term + 1, 7, {second, third}, 1});
+  CAF_CHECK(answer(sent[1]).empty());
+}
+
+CAF_TEST(a check fails only once no quorum can follow and a duplicate counts once) {
+  add(1, 7);
+  auto sent = leader.take_messages(now);
+  CAF_CHECK(answer(sent[0], term + 1).empty() && answer(sent[0], term + 1).empty());
+  auto decided = answer(sent[1], {});
+  CAF_CHECK(decided.size() == 1 && decided[0].second.followers.empty());
+}
+
+CAF_TEST(new claims wait for a peer but not for long and not for another peer) {
+  add(1, 7);
+  auto sent = leader.take_messages(now);
+  add(2, 7);
+  CAF_CHECK(leader.take_messages(now).empty());
+  answer(sent[0]);
+  auto next = leader.take_messages(now);
+  CAF_CHECK(next.size() == 1 && next[0].to == second);
+  next = leader.take_messages(now + term_check_core::hold_max);
+  CAF_CHECK(next.size() == 1 && next[0].to == third);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
