@@ -60,7 +60,7 @@ public:
       [this](const wal_written& x) { flush_after([&] { on_written(x); }); },
       [this](const batch_tick&) { flush_after([&] { on_batch_tick(); }); },
       [this](const read_barrier& x) { return serve<read_result>(reads_, x); },
-      [this](const term_checked_input& x) { flush_after([&] { on_term_checked(x); }); },
+      [this](const term_checked_input& x) { flush_after([&] { step_if_running(x); }); },
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_suspected(x); },
       [this](const disk_degraded&) { on_disk_degraded(); },
@@ -205,11 +205,6 @@ private:
     }
   }
 
-  void on_term_checked(const term_checked_input& outcome) {
-    step_if_running(outcome);
-    sample_round_trip();
-  }
-
   /// Completes the round-trip sample once a quorum has acknowledged its heartbeat round.
   void sample_round_trip() {
     if (round_pacer_.sampled_round() != 0 && core_.is_round_confirmed(round_pacer_.sampled_round()))
@@ -320,7 +315,7 @@ private:
       return;
     auto map = parts_.links->map();
     if (auto check = map && map->format >= term_check_format ? core.begin_term_check() : std::nullopt) {
-      round_pacer_.sent(check->round, replica_.now());
+      round_pacer_.skip(check->round);
       send(parts_.term_checker, *std::move(check));
     }
   }

@@ -140,6 +140,20 @@ CAF_TEST(the reads of all partitions share their exchange with each peer) {
   CAF_CHECK_LESS(messages, partitions / 2); // heartbeats would take four for each partition
 }
 
+CAF_TEST(a silent follower delays only one read and only briefly) {
+  for (std::size_t silent = 2; silent <= 3; ++silent) {
+    testing::cluster x{spawn_echo};
+    x.start_all();
+    x.move_leader(first, 1);
+    CAF_REQUIRE(x.call(1, read_barrier{first}).ok());
+    x.silence(silent);
+    auto begin = x.now();
+    for (auto i = 0; i < 20; ++i)
+      CAF_REQUIRE(x.call(1, read_barrier{first}).ok());
+    CAF_CHECK(x.now() - begin <= 20ms);
+  }
+}
+
 CAF_TEST(a deposed leader serves no read although its claims reach the other nodes) {
   testing::cluster_options options;
   options.adjust = [](raft_config& config) { config.enable_check_quorum = config.enable_quiescence = false; };

@@ -36,8 +36,8 @@ public:
             on_claims(message.from, std::get<term_claims>(message.body));
         flush_soon();
       },
-      [this](const flush_checks&) {
-        is_flush_pending_ = false;
+      [this](const flush_checks& due) {
+        (due.is_timer ? has_timer_ : is_flush_pending_) = false;
         flush();
       },
     };
@@ -69,6 +69,8 @@ private:
     for (auto& message : core_.take_messages(local_time(clock().now())))
       enqueue_message(std::move(message));
     outgoing_.send();
+    if (core_.is_waiting() && !std::exchange(has_timer_, true))
+      delayed_send(this, term_check_core::patience, flush_checks{true});
   }
 
   void enqueue_message(raft_message message) {
@@ -80,6 +82,7 @@ private:
   term_check_core core_;
   link_batches outgoing_;
   bool is_flush_pending_ = false;
+  bool has_timer_ = false;
 };
 
 } // namespace

@@ -46,7 +46,9 @@ struct claims_received {
 };
 
 /// Self-message: it queues behind the waiting checks, which then share their messages.
-struct flush_checks {};
+struct flush_checks {
+  bool is_timer = false; ///< True if a response may be late by now.
+};
 
 using term_checker_actor = cafx::typed<void(term_check), void(claims_received), void(flush_checks)>;
 

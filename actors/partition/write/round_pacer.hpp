@@ -43,6 +43,11 @@ public:
     return true;
   }
 
+  /// `round` is a term check, which is no sample: it may wait for those of other partitions.
+  void skip(std::uint64_t round) noexcept {
+    round_ = round;
+  }
+
   /// Returns the round that is being measured. 0: none.
   [[nodiscard]] std::uint64_t sampled_round() const noexcept {
     return sampled_round_;

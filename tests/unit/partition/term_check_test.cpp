@@ -34,43 +34,52 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(term_check_tests, fixture)
 
-CAF_TEST(the checks of many partitions share one message to each peer and end once) {
+CAF_TEST(the checks of many partitions share one message to one peer and end once) {
   for (std::uint64_t partition = 1; partition <= 64; ++partition)
     add(partition, 7);
   auto sent = leader.take_messages(now);
-  CAF_REQUIRE_EQUAL(sent.size(), 2U);
-  auto decided = answer(sent[1]);
+  CAF_REQUIRE_EQUAL(sent.size(), 1U);
+  auto decided = answer(sent[0]);
   CAF_REQUIRE_EQUAL(decided.size(), 64U);
-  CAF_CHECK(decided.back().second.round == 7 && decided.back().second.followers == std::vector{third});
-  CAF_CHECK(answer(sent[0]).empty() && answer(sent[1]).empty());
+  CAF_CHECK(decided.back().second.round == 7 && decided.back().second.followers == std::vector{second});
+  CAF_CHECK(answer(sent[0]).empty() && !leader.is_waiting());
 }
 
 CAF_TEST(a response to an earlier check confirms no later one) {
   add(1, 7);
   auto sent = leader.take_messages(now);
   add(1, 8);
-  CAF_CHECK(answer(sent[0]).empty());
+  CAF_CHECK(leader.take_messages(now).empty());
+  CAF_CHECK(answer(sent.at(0)).empty());
   leader.add({partition_id{1}, term + 1, 7, {second, third}, 1});
-  CAF_CHECK(answer(sent[1]).empty());
+  CAF_CHECK(answer(sent.at(0)).empty());
 }
 
-CAF_TEST(a check fails only once no quorum can follow and a duplicate counts once) {
+CAF_TEST(a check fails only once no quorum can follow) {
   add(1, 7);
-  auto sent = leader.take_messages(now);
-  CAF_CHECK(answer(sent[0], term + 1).empty() && answer(sent[0], term + 1).empty());
-  auto decided = answer(sent[1], {});
+  CAF_CHECK(answer(leader.take_messages(now).at(0), term + 1).empty());
+  auto decided = answer(leader.take_messages(now).at(0), {});
   CAF_CHECK(decided.size() == 1 && decided[0].second.followers.empty());
 }
 
-CAF_TEST(new claims wait for a peer but not for long and not for another peer) {
-  add(1, 7);
+CAF_TEST(five voters need two followers and a duplicate counts once) {
+  leader.add({partition_id{1}, term, 7, {second, third, raft_id{4}, raft_id{5}}, 2});
   auto sent = leader.take_messages(now);
-  add(2, 7);
-  CAF_CHECK(leader.take_messages(now).empty());
-  answer(sent[0]);
+  CAF_REQUIRE_EQUAL(sent.size(), 2U);
+  CAF_CHECK(answer(sent[0]).empty() && answer(sent[0]).empty());
+  CAF_CHECK_EQUAL(answer(sent[1]).at(0).second.followers.size(), 2U);
+}
+
+CAF_TEST(a late peer delays the reads once) {
+  add(1, 7);
+  auto first = leader.take_messages(now);
+  CAF_CHECK(first.at(0).to == second && leader.is_waiting());
+  now += term_check_core::patience;
   auto next = leader.take_messages(now);
-  CAF_CHECK(next.size() == 1 && next[0].to == second);
-  next = leader.take_messages(now + term_check_core::hold_max);
+  CAF_CHECK(next.at(0).to == third && answer(next.at(0)).size() == 1);
+  CAF_CHECK(answer(first.at(0)).empty());
+  add(1, 8);
+  next = leader.take_messages(now);
   CAF_CHECK(next.size() == 1 && next[0].to == third);
 }
 
