@@ -232,7 +232,7 @@ struct staged_replicas {
       [](const restore_started&) {}, [](const restore_finished&) {}, [](const batch_tick&) {});
     x.host.on_down = [this](const caf::down_msg& down) { on_down(down); };
     x.leaders.add(system_partition);
-    x.run([&] { replicas.start_recovered({}); });
+    x.run([&] { replicas.start_recovered({}, {}); });
   }
 
   ~staged_replicas() {
