@@ -123,7 +123,7 @@ private:
   void ask(open_check& open, std::size_t count) {
     for (auto& check = open.check; count > 0 && !check.voters.empty(); --count, check.voters.pop_back()) {
       open.asked.push_back(check.voters.back());
-      peers_.at(check.voters.back()).unsent.push_back({check.partition, check.term, check.round});
+      peers_[check.voters.back()].unsent.push_back({check.partition, check.term, check.round});
     }
   }
 

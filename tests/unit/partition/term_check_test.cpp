@@ -62,6 +62,11 @@ CAF_TEST(a check fails only once no quorum can follow) {
   CAF_CHECK(decided.size() == 1 && decided[0].second.followers.empty());
 }
 
+CAF_TEST(two voters need the other one) {
+  leader.add({partition_id{1}, term, 7, {second}, 1});
+  CAF_CHECK_EQUAL(answer(leader.take_messages(now).at(0)).at(0).second.followers.size(), 1U);
+}
+
 CAF_TEST(five voters need two followers and a duplicate counts once) {
   leader.add({partition_id{1}, term, 7, {second, third, raft_id{4}, raft_id{5}}, 2});
   auto sent = leader.take_messages(now);
