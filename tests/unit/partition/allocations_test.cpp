@@ -99,7 +99,7 @@ CAF_TEST(a busy follower allocates a long type once for each copy of its entry) 
   check_follower(true, copies * (512 - 8) * 3 / 4);
 }
 
-CAF_TEST(a busy session allocates once for the result of an entry) {
+CAF_TEST(a busy session allocates nothing for the result of an entry) {
   session_table sessions;
   entry next;
   next.origin.client = client_id{5};
@@ -112,7 +112,7 @@ CAF_TEST(a busy session allocates once for the result of an entry) {
     return test::allocation_count() - before;
   };
   allocations_of_round();
-  CAF_CHECK_EQUAL(allocations_of_round(), session_table::results_max);
+  CAF_CHECK_EQUAL(allocations_of_round(), 0u);
   CAF_CHECK_EQUAL(sessions.look_up(next.origin, 1).first.index, next.index);
 }
 
