@@ -64,7 +64,7 @@ std::string from_hex(const std::string& text) {
 }
 
 sample messages_of(std::uint64_t seed) {
-  test::message_generator make{seed};
+  test::message_generator make{seed, format_min};
   std::string body;
   for (int i = 0; i < 50; ++i)
     net::encode_message(body, make.next(), format_min);

@@ -48,13 +48,14 @@ inline std::uint64_t number_of(const raft_message& x) {
 /// Creates random messages of each kind, with numbers of each length.
 class message_generator {
 public:
-  explicit message_generator(std::uint64_t seed) : random_{seed} {
+  /// The released samples depend on the sequence of messages, so they ask for the kinds of their own format.
+  explicit message_generator(std::uint64_t seed, int format = 4) : random_{seed}, kinds_{format < 4 ? 16u : 17u} {
     // nop
   }
 
   raft_message next() {
     raft_message x{partition_id{number()}, node_1, node_2, raft_term{number()}, {}};
-    switch (random_() % 17) {
+    switch (random_() % kinds_) {
       case 0: x.body = vote_request{flag(), flag(), position()}; break;
       case 1: x.body = vote_reply{flag(), flag(), number()}; break;
       case 2: x.body = append(); break;
@@ -74,7 +75,7 @@ public:
         break;
       case 13: x.body = node_response{number(), bytes{std::string(random_() % 40, 'a')}}; break;
       case 14: x.body = node_gossip{bytes{std::string(random_() % 40, 'g')}}; break;
-      case 15: x.body = term_claims{flag(), {{partition_id{number()}, raft_term{number()}, number(), flag()}}}; break;
+      case 16: x.body = term_claims{flag(), {{partition_id{number()}, raft_term{number()}, number(), flag()}}}; break;
       default: x.body = timeout_now{}; break;
     }
     return x;
@@ -133,6 +134,7 @@ private:
   }
 
   std::mt19937_64 random_;
+  unsigned kinds_;
 };
 
 } // namespace kommander::test
