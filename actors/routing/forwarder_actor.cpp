@@ -220,7 +220,7 @@ private:
     if (content.timeout.count() < 0)
       return rejection_of(content, status::invalid_argument, {}, negative_timeout(content.timeout).message);
     auto cost = cost_of_request(app_request);
-    auto at = now();
+    auto at = read_clock();
     auto flow = flow_of(content);
     if (flow && overload_gate_.rejects(at, *flow) && content.timeout < detail::shedding_exempt_timeout) {
       parts_.counters->overload.record(at);
@@ -271,7 +271,7 @@ private:
     auto owner = owner_of(open.key_hash, parts_.links->map().get());
     if (!owner) {
       open.last = std::make_unique<forwarded_reply>(owner.error().code, raft_id{}, owner.error().message);
-      open.retry_at = now() + attempt_delay;
+      open.retry_at = now_ + attempt_delay;
       if (open.last->code != status::restore_in_progress || !may_forward(open.app_request))
         finish(id, std::move(*open.last));
       return false;
@@ -386,9 +386,10 @@ private:
         reply = {status::replication_failed, {}, "the leader has sent a wrong number of results", {}};
         batch = nullptr;
       }
+      read_clock();
       for (std::size_t i = 0; i < sent.size(); ++i)
-        on_reply(sent[i].id, sent[i].attempt, batch != nullptr ? reply_with(std::move(batch->results[i])) : reply,
-                 /*was_local=*/false);
+        end_attempt(sent[i].id, sent[i].attempt, batch != nullptr ? reply_with(std::move(batch->results[i])) : reply,
+                    /*was_local=*/false);
     });
   }
 
@@ -419,24 +420,29 @@ private:
   }
 
   std::uint64_t log_microseconds() {
-    return parts_.clock->milliseconds(now()) * 1000;
+    if (now_ >= log_time_read_at_ + milliseconds{1}) { // the node's clock takes a lock, and has no finer resolution
+      log_time_read_at_ = now_;
+      log_microseconds_ = parts_.clock->milliseconds(now_) * 1000;
+    }
+    return log_microseconds_;
   }
 
   sent_attempt begin_attempt(pending_request& open) {
     open.retry_at.reset();
     open.give_up_at = time_point::max();
-    open.sent_at = now();
+    open.sent_at = now_;
     auto kind = std::visit([](const auto& content) { return idempotence_of(content); }, open.app_request);
     return {open.tracker.begin_attempt(kind), partition_in(open.app_request), open.sent_at};
   }
 
   void on_leader_moved(partition_id partition) {
+    read_clock();
     for (auto next = pending_requests_.begin(); next != pending_requests_.end();) {
       auto& [id, open] = *next++;
       if (partition_in(open.app_request) != partition)
         continue;
       if (std::holds_alternative<worker_request>(open.app_request))
-        open.give_up_at = std::min(open.give_up_at, now() + former_worker_grace);
+        open.give_up_at = std::min(open.give_up_at, now_ + former_worker_grace);
       else if (may_resend(open))
         retry_request(id);
     }
@@ -453,10 +459,15 @@ private:
   }
 
   void on_reply(std::uint64_t id, const sent_attempt& attempt, forwarded_reply reply, bool was_local) {
+    read_clock();
+    end_attempt(id, attempt, std::move(reply), was_local);
+  }
+
+  void end_attempt(std::uint64_t id, const sent_attempt& attempt, forwarded_reply reply, bool was_local) {
     auto is_served = reply.response && reply.code == status::success;
     // Late responses show progress too. After one round of retries, all responses are late.
     if (is_served && !pending_requests_.empty())
-      last_served_[attempt.partition] = {attempt.sent_at, now()};
+      last_served_[attempt.partition] = {attempt.sent_at, now_};
     auto found = pending_requests_.find(id);
     if (found == pending_requests_.end())
       return;
@@ -490,7 +501,7 @@ private:
     if (was_local)
       send_to_leader(id);
     else
-      open.retry_at = now() + (open.last->code == status::no_worker ? await_worker(open) : backoff_after(*open.last));
+      open.retry_at = now_ + (open.last->code == status::no_worker ? await_worker(open) : backoff_after(*open.last));
   }
 
   time_span backoff_after(const forwarded_reply& reply) {
@@ -499,7 +510,7 @@ private:
 
   /// Returns the retry delay. The worker name may be wrong, so retries are sparse and only the default timeout applies.
   time_span await_worker(pending_request& open) {
-    auto waited = now() - open.accepted_at;
+    auto waited = now_ - open.accepted_at;
     auto timeout = std::chrono::ceil<milliseconds>(waited) + parts_.timeout;
     if (!std::exchange(open.lacks_worker, true))
       open.timeout = std::min(open.timeout, timeout);
@@ -580,8 +591,9 @@ private:
     share_->release(ended.cost);
     release_sequence(ended, code);
     auto is_served = outcome(code) == proposal_outcome::applied || outcome(code) == proposal_outcome::rejected;
-    if (auto at = now(); ended.flow)
-      is_served ? overload_gate_.served(at, at - ended.accepted_at, *ended.flow) : overload_gate_.dropped(*ended.flow);
+    if (ended.flow)
+      is_served ? overload_gate_.served(now_, now_ - ended.accepted_at, *ended.flow)
+                : overload_gate_.dropped(*ended.flow);
     return closed;
   }
 
@@ -595,6 +607,7 @@ private:
 
   void on_tick() {
     timer_armed_ = false;
+    read_clock();
     for (auto next = pending_requests_.begin(); next != pending_requests_.end();) {
       auto& [id, open] = *next++;
       // If the sender has terminated without waiting for the response, its request falls back to the default timeout.
@@ -602,13 +615,13 @@ private:
         open.timeout = parts_.timeout;
       auto due =
         open.retry_at.value_or(silent_since(open) + attempt_timeout_for(parts_.attempt_timeout, open.cost.bytes));
-      if (open.tracker.is_in_flight() && open.give_up_at <= now())
+      if (open.tracker.is_in_flight() && open.give_up_at <= now_)
         reject(id, status::replication_failed,
                "partition " + to_string(partition_in(open.app_request))
                  + " has a new leader, and the former worker has not responded; the outcome is unknown");
-      else if (open.accepted_at + open.timeout <= now())
+      else if (open.accepted_at + open.timeout <= now_)
         explain_delay(id);
-      else if (due <= now() && may_resend(open))
+      else if (due <= now_ && may_resend(open))
         retry_request(id);
     }
     pending_requests_.empty() ? last_served_.clear() : arm_timer();
@@ -659,8 +672,8 @@ private:
       delayed_send(this, attempt_delay, forwarder_tick{});
   }
 
-  time_point now() {
-    return local_time(clock().now());
+  time_point read_clock() {
+    return now_ = local_time(clock().now());
   }
 
   forwarder_parts parts_;
@@ -673,6 +686,9 @@ private:
   detail::overload_gate overload_gate_;
   std::map<partition_id, served_attempt> last_served_; ///< Empty while no request is open.
   std::set<partition_id> led_partitions_;              ///< Partitions that this node leads.
+  time_point now_{}; ///< Read once for a request, a response or a tick, however many proposals it concerns.
+  time_point log_time_read_at_ = time_point::min();
+  std::uint64_t log_microseconds_ = 0;
   bool timer_armed_ = false;
 };
 

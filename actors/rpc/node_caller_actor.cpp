@@ -178,13 +178,26 @@ private:
     return promise;
   }
 
+  /// One question covers all requests for the partition that arrive before its response.
   void find_leader(call_id id, partition_id partition) {
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (!node)
       return reject(id, status::stopping, "this node has ended");
+    auto& waiting = awaiting_leader_[partition];
+    waiting.push_back(id);
+    if (waiting.size() > 1)
+      return;
+    auto take_waiting = [this, partition] { return std::move(awaiting_leader_.extract(partition).mapped()); };
     request(caf::actor_cast<leader_source>(node), caf::infinite, get_leader{partition})
-      .then([this, id](const leader_result& result) { on_leader(id, result); },
-            [this, id](const caf::error&) { reject(id, status::stopping, "this node has ended"); });
+      .then(
+        [=, this](const leader_result& result) {
+          for (auto each : take_waiting())
+            on_leader(each, result);
+        },
+        [=, this](const caf::error&) {
+          for (auto each : take_waiting())
+            reject(each, status::stopping, "this node has ended");
+        });
   }
 
   void on_leader(call_id id, const leader_result& result) {
@@ -693,6 +706,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   call_table table_;
   std::map<call_id, open_request> open_;
+  std::map<partition_id, std::vector<call_id>> awaiting_leader_; ///< Requests waiting for `get_leader`.
   std::map<raft_id, std::vector<call_id>> awaiting_link_status_; ///< Requests waiting for a link status check.
   leader_cache leaders_;
   relay_selector relays_;
