@@ -138,6 +138,7 @@ public:
       [this](const node_calls& calls) { on_calls(calls); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const caller_tick&) { on_tick(); },
+      [this](const caller_flush&) { flush(); },
     };
   }
 
@@ -149,6 +150,7 @@ public:
       else
         reject(id, status::stopping, "this node is stopping");
     }
+    flush();
     parts_ = node_caller_parts{};
   }
 
@@ -305,7 +307,7 @@ private:
       open_.at(id).checked_link = to;
     const auto* relayed = std::get_if<served_call>(&open_.at(id).promise);
     node_call call{id.value(), encode(what), open_.at(id).target, relayed != nullptr ? relayed->from : raft_id{}};
-    send(link, link_send{{message(partition, to, std::move(call))}});
+    post(link, message(partition, to, std::move(call)));
     what = empty_like(what);
   }
 
@@ -601,7 +603,22 @@ private:
     auto body = encode(reply);
     if (body.size() > parts_.body_bytes_max)
       body = encode_truncated(reply, body.size(), parts_.body_bytes_max);
-    send(link, link_send{{message(call.partition, call.from, node_response{call.id.value(), std::move(body)})}});
+    post(link, message(call.partition, call.from, node_response{call.id.value(), std::move(body)}));
+  }
+
+  /// A link sends a frame whenever it is idle, so a busy caller hands over its messages together.
+  void post(const peer_link& link, raft_message next) {
+    auto is_first = outbox_.empty();
+    outbox_[link].messages.push_back(std::move(next));
+    if (is_first && open_.size() <= 1 && cafx::mailbox_is_empty(this))
+      flush();
+    else if (is_first)
+      send(this, caller_flush{});
+  }
+
+  void flush() {
+    for (auto& [link, batch] : std::exchange(outbox_, {}))
+      send(link, std::move(batch));
   }
 
   void log_invalid_message(raft_id from, const char* what) {
@@ -708,6 +725,7 @@ private:
   std::map<call_id, open_request> open_;
   std::map<partition_id, std::vector<call_id>> awaiting_leader_; ///< Requests waiting for `get_leader`.
   std::map<raft_id, std::vector<call_id>> awaiting_link_status_; ///< Requests waiting for a link status check.
+  std::map<peer_link, link_send> outbox_;                        ///< Waits for a `caller_flush`.
   leader_cache leaders_;
   relay_selector relays_;
   std::size_t leader_checks_in_flight_ = 0;     ///< Checks in flight.

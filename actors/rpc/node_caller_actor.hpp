@@ -24,6 +24,9 @@ namespace kommander {
 /// Self-message that fires periodically while requests are pending.
 struct caller_tick {};
 
+/// Self-message that sends the calls and responses that have gathered before it.
+struct caller_flush {};
+
 /// The partition has a new leader. Requests to the former one may be lost.
 struct leader_moved {
   partition_id partition;
@@ -105,7 +108,7 @@ using node_caller_actor =
               control_result(contact_request), control_result(leader_transfer_request), load_report(leader_load_call),
               progress_report(progress_request), bootstrap_reply(bootstrap_call), forwarded_reply(forwarded_request),
               status_report(status_call), control_result(erasure_call), applied_page(replica_read_call),
-              void(node_calls), void(leader_moved), void(caller_tick)>;
+              void(node_calls), void(leader_moved), void(caller_tick), void(caller_flush)>;
 
 /// The requests that a local replica serves for any node.
 using replica_handle =
@@ -134,6 +137,7 @@ node_caller_actor spawn_node_caller(caf::actor_system& system, node_caller_parts
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'310, kommander::caller_tick)
+KOMMANDER_LOCAL_MESSAGE(20'317, kommander::caller_flush)
 KOMMANDER_LOCAL_MESSAGE(20'321, kommander::leader_moved)
 KOMMANDER_LOCAL_MESSAGE(20'311, kommander::contact_request)
 KOMMANDER_LOCAL_MESSAGE(20'312, kommander::leader_load_call)

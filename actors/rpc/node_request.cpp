@@ -213,6 +213,7 @@ namespace {
 template <class Variant>
 bytes encode_variant(const Variant& message) {
   std::string result;
+  result.reserve(1024); // a forwarded list would grow the string seven times
   byte_writer out{result};
   out.formatted_by([&] { out.any_of(message); });
   return bytes{std::move(result)};
