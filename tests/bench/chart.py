@@ -33,7 +33,9 @@ STORE = {"put-1": "one put at a time", "put-256": "put, 256 in flight", "get-64"
 MORE_STORE = {"https-put-64": "put over HTTPS, 64 connections", "put-64k": "put of 64 KiB, 16 in flight",
               "put-1m": "put of 1 MiB, 16 in flight"}
 LOG = {"single": "one entry at a time", "busy": "64 in flight", "saturated": "256 in flight",
-       "large": "256 in flight, 1 KiB", "partitions": "64 partitions, 256 in flight"}
+       "large": "256 in flight, 1 KiB", "batches": "batches of 64, 2,048 in flight",
+       "follower": "at a follower, 256 in flight", "eight": "8 partitions, 256 in flight",
+       "partitions": "64 partitions, 256 in flight"}
 FAILOVER = {"killed": "the leader's process dies", "killed_quiesced": "the same, in an idle partition",
             "silent": "the leader stops responding"}
 
@@ -131,7 +133,7 @@ def rate(field):
 DURABLE_COLUMNS = {OWN: rate("per_second"), "PostgreSQL": rate("postgres_per_second"),
                    "Kommander's p50 / p99, ms": cell("p50_microseconds", "p99_microseconds", scale=0.001)}
 STORE_COLUMNS = {OWN: rate("per_second"), "etcd": rate("etcd_per_second")}
-LOG_COLUMNS = {system: rate(system) for system in (OWN, "NuRaft", "braft")}
+LOG_COLUMNS = {system: rate(system) for system in (OWN, "NuRaft")}
 
 
 def with_table(page, name, labels, columns, results):
