@@ -55,9 +55,10 @@ CAF_TEST(a response to an earlier check confirms no later one) {
   CAF_CHECK(answer(sent.at(0)).empty());
 }
 
-CAF_TEST(a check fails only once no quorum can follow) {
+CAF_TEST(a check fails only once no quorum can follow and a duplicate counts once) {
   add(1, 7);
-  CAF_CHECK(answer(leader.take_messages(now).at(0), term + 1).empty());
+  auto sent = leader.take_messages(now);
+  CAF_CHECK(answer(sent.at(0), term + 1).empty() && answer(sent.at(0), term + 1).empty());
   auto decided = answer(leader.take_messages(now).at(0), {});
   CAF_CHECK(decided.size() == 1 && decided[0].second.followers.empty());
 }
@@ -73,6 +74,22 @@ CAF_TEST(five voters need two followers and a duplicate counts once) {
   CAF_REQUIRE_EQUAL(sent.size(), 2U);
   CAF_CHECK(answer(sent[0]).empty() && answer(sent[0]).empty());
   CAF_CHECK_EQUAL(answer(sent[1]).at(0).second.followers.size(), 2U);
+}
+
+CAF_TEST(new claims wait for a peer but not for long and not for another peer) {
+  add(1, 7);
+  auto sent = leader.take_messages(now);
+  add(2, 7);
+  leader.add({partition_id{3}, term, 7, {third}, 1});
+  auto next = leader.take_messages(now);
+  CAF_CHECK(next.size() == 1 && next[0].to == third && answer(next[0]).size() == 1);
+  answer(sent.at(0));
+  next = leader.take_messages(now);
+  CAF_CHECK(next.size() == 1 && next[0].to == second);
+  add(4, 7);
+  CAF_CHECK(leader.take_messages(now).empty());
+  next = leader.take_messages(now + term_check_core::patience);
+  CAF_CHECK(next.size() == 2 && answer(next[0]).at(0).first == partition_id{4});
 }
 
 CAF_TEST(a late peer delays the reads once) {
